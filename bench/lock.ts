@@ -15,6 +15,7 @@ import { runBenchmark } from './common/run-benchmark.ts';
 import { burst } from './lock/burst.ts';
 import { contention } from './lock/contention.ts';
 import { deadHolder } from './lock/dead-holder.ts';
+import { failover } from './lock/failover.ts';
 import { idle } from './lock/idle.ts';
 import { inTurn } from './lock/in-turn.ts';
 import { uncontended } from './lock/uncontended.ts';
@@ -28,5 +29,6 @@ await runBenchmark('lock', [
   zookeeper,
   fifty,
   atFullSize(burst),
+  atFullSize(failover),
   idle,
 ]);

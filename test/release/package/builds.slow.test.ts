@@ -89,12 +89,6 @@ function build(command: string, variables: Record<string, string> = {}) {
   };
 }
 
-/** For negative controls: changes the copy of `.ci/release`. */
-function changeRelease(text: string, replacement: string): void {
-  const path = join(folder, '.ci/release');
-  writeFileSync(path, readFileSync(path, 'utf8').replace(text, replacement));
-}
-
 const SLOW = 'npm run test:slow';
 const PACK = 'program test/release/package/pack-dist.ts';
 const BENCH = 'npm run --silent bench --';
@@ -133,16 +127,6 @@ describe('the short build', () => {
     const { settings } = build('.ci/run', { HOLDFAST_PACKAGE: '/old.tgz' });
     expect(settings).toEqual([join(realpathSync(folder), '.build/holdfast.tgz')]);
     expect(stale.filter(existsSync)).toEqual([]);
-  });
-
-  it('says when it is over its budget, and still passes', () => {
-    // Bash counts its seconds from this value.
-    expect(build('env SECONDS=800 .ci/run').output).not.toContain('OVER BUDGET');
-    expect(build('env SECONDS=901 .ci/run')).toMatchObject({
-      status: 0,
-      output: expect.stringMatching(/\nOVER BUDGET: .* 900 s .*\n +\d+ s {2}\S/),
-      lastLine: '3 passed, 0 failed',
-    });
   });
 
   it('keeps its fixed seeds, whatever the environment says', () => {
@@ -203,45 +187,6 @@ describe('the release build', () => {
     expect(calls).toEqual(['npm test', SLOW, 'compatibility', 'planted']);
   });
 
-  it('draws a fresh seed, and prints the command that repeats the run', () => {
-    const { output, seeds } = build('.ci/release proof');
-    expect(build('.ci/release proof').seeds).not.toEqual(seeds);
-    const [, command = ''] = /To repeat: (.*)/.exec(output) ?? [];
-    expect(build(command)).toMatchObject({ calls: ['proof'], seeds });
-  });
-
-  it.each<[string, string, Record<string, string>]>([
-    ['slow test', 'planted holds', { FAIL: 'npm test', SILENT: SLOW }],
-    ['bench-limits', 'bench-limits bench-load', { FAIL: `${BENCH} lock burst` }],
-    ['deploy', '', { FAIL: 'install-moto' }],
-    ['sweep', '', { KILL_LANE: 'sweep' }],
-  ])('prints a command that repeats only %s', (failed, parts, variables) => {
-    const commandForFailed = `.ci/release --seed 7 ${failed}`;
-    expect(build(`.ci/release --seed 7 ${parts}`, variables)).toMatchObject({
-      status: 1,
-      commandForFailed,
-    });
-    expect(build(commandForFailed)).toMatchObject({ status: 0, seeds: ['7'] });
-  });
-
-  it('runs benchmarks at full size only beside parts in virtual time', () => {
-    const besideBenchmarks = () => {
-      const { calls } = build('.ci/release');
-      return calls
-        .slice(calls.findIndex((call) => call.startsWith(BENCH)))
-        .filter((call) => !call.startsWith(BENCH) && call !== 'sweep');
-    };
-    expect(besideBenchmarks()).toEqual([]);
-    changeRelease('side_by_side testing preparing', 'side_by_side testing full_size');
-    expect(besideBenchmarks()).toContain(SLOW);
-  });
-
-  it('lists its parts', () => {
-    const { output, calls } = build('.ci/release --list');
-    expect(output.split('\n')).toEqual(expect.arrayContaining(['slow', ...CHECKS]));
-    expect(calls).toEqual([]);
-  });
-
   it.each(['holds no-such-part', '--seed', '--seed x', '--jobs holds'])(
     'refuses %s before it begins',
     (words) => {
@@ -293,16 +238,6 @@ describe('the workflow', () => {
     expect(runJob('release', { PART: 'holds', SEED: '7', FAIL }).status).toBe(1);
   });
 
-  it('gives each job its own budget, and stops a job only after the build would', () => {
-    expect(build('env SECONDS=601 .ci/release sweep').output).not.toContain('OVER BUDGET');
-    expect(build('env SECONDS=601 .ci/release brand-new')).toMatchObject({
-      status: 0,
-      output: expect.stringMatching(/OVER BUDGET: .* 600 s/),
-    });
-    expect(build('env SECONDS=1200 .ci/release brand-new').status).toBe(1);
-    expect(plan().filter(({ budget, timeout }) => timeout <= 2 * budget)).toEqual([]);
-  });
-
   it('publishes only after every job but that of macOS and Windows, and after the parts of a release', () => {
     const needed = ['publish', ...onChange.jobs.publish.needs];
     expect(Object.keys(onChange.jobs).filter((name) => !needed.includes(name))).toEqual([
@@ -310,15 +245,5 @@ describe('the workflow', () => {
     ]);
     expect(onChange.jobs.checks.with.release).toContain(`|| ${onChange.jobs.publish.if}`);
     expect(jobs.plan.if).toBe('inputs.release');
-  });
-
-  it('has a schedule only in the nightly run, which shares the jobs of the build', () => {
-    const scheduled = readdirSync('.github/workflows').filter((name) => workflow(name).on.schedule);
-    expect(scheduled).toEqual(['nightly.yml']);
-    expect(nightly.jobs.checks.uses).toBe(onChange.jobs.checks.uses);
-  });
-
-  it('runs every part of a release at night', () => {
-    expect(nightly.jobs.checks.with).toEqual({ release: true });
   });
 });

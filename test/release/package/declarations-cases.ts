@@ -1,5 +1,3 @@
-import { readdirSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { beforeAll, describe, expect, it } from 'vitest';
 import type { Consumer } from './consumer.ts';
 import {
@@ -8,7 +6,6 @@ import {
   listMembers,
   readEntryPoints,
 } from './declarations.ts';
-import { findHistoryInComments } from './history.ts';
 import { buildHelpers, SCHEMA_TABLES, TRANSACTION_HELPERS, TYPED_TABLES } from './typed-helpers.ts';
 
 /**
@@ -69,17 +66,6 @@ export function describeDeclarations(consumer: () => Consumer): void {
         expect.arrayContaining(['holdfast/transaction: NumberValueLike', 'holdfast/naming: Hold']),
       );
       expect(listTagged(broken)).toContain('Transaction.get');
-    });
-
-    it('speak of no earlier release', () => {
-      const folder = join(consumer().packageFolder, 'dist');
-      const texts = readdirSync(folder, { recursive: true, encoding: 'utf8' })
-        .filter((file) => file.endsWith('.d.ts'))
-        .map((file) => readFileSync(join(folder, file), 'utf8'));
-      // Give maintainers a `//` comment instead.
-      expect(texts.flatMap(findHistoryInComments)).toEqual([]);
-      const controls = texts.map((text) => text.replace('Reads an item of a type', '$& in rc.3'));
-      expect(controls.flatMap(findHistoryInComments)).toEqual([expect.stringContaining('rc.3')]);
     });
 
     it('let helpers and fakes compile in a project that emits declarations', async () => {

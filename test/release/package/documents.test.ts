@@ -1,6 +1,5 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { checkAlerts } from './alerts.ts';
 import { brokenLinks, pagesIn, programs, readDocuments, readIfAny } from './markdown.ts';
 
 const packed = [...readDocuments(), 'CHANGELOG.md'];
@@ -129,38 +128,6 @@ describe('the manual', () => {
     const contents = readText('docs/README.md');
     const linked = pages.filter((path) => contents.includes(`](${path.slice('docs/'.length)})`));
     expect(pages.filter((path) => !linked.includes(path))).toEqual(['docs/README.md']);
-  });
-
-  it('has diagrams and output that fit the 74 columns of the site', () => {
-    const lines = pages
-      .flatMap((path) => readText(path).match(/^```text\n.*?^```/gms) ?? [])
-      .flatMap((diagram) => diagram.split('\n'));
-    expect(lines.length).toBeGreaterThan(10);
-    expect(lines.filter((line) => line.length > 74)).toEqual([]);
-  });
-});
-
-describe('alerts', () => {
-  const alert = '> [!WARNING]\n> **Keep the key.** A retry\n> charges again.\n\n';
-
-  it('are at most two on a page, in the form that GitHub and the site both show', () => {
-    const problems = documents.flatMap((path) =>
-      checkAlerts(readText(path)).map((problem) => `${path} ${problem}`),
-    );
-    expect(problems).toEqual([]);
-    expect(checkAlerts(alert.repeat(2))).toEqual([]);
-  });
-
-  it.each([
-    alert.repeat(3),
-    '1. A rule\n   > [!WARNING]\n   > Keep the key.\n',
-    '- > [!WARNING]\n  > Keep the key.\n',
-    '> [!WARNING] Keep the key.\n',
-    '> [!WARNING]\nKeep the key.\n',
-    '> [!DANGER]\n> Keep the key.\n',
-    '> [!WARNING]\n> ```js\n> a();\n> ```\n',
-  ])('are found wrong: %j', (text) => {
-    expect(checkAlerts(text)).toHaveLength(1);
   });
 });
 

@@ -1,6 +1,5 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { posix } from 'node:path';
-import { withoutAlerts } from './alerts.ts';
 
 /** The README and the manual, of today or of the release in the folder `root`. */
 export function readDocuments(root = '.'): string[] {
@@ -87,7 +86,8 @@ export function programs(markdown: string): Program[] {
 }
 
 function isOutput({ language, lead }: CodeBlock): boolean {
-  const isMoreThanSentence = /[.?!]\s|\n\n|^#/.test(withoutAlerts(lead).trim());
+  const withoutAlerts = lead.replace(/^> \[!WARNING\]\n(?:>.*(?:\n|$))+/gm, '');
+  const isMoreThanSentence = /[.?!]\s|\n\n|^#/.test(withoutAlerts.trim());
   return language === 'text' && !isMoreThanSentence;
 }
 

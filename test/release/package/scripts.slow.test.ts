@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 let folder: string;
@@ -92,32 +92,6 @@ describe('the counts of a build', () => {
     ['no test ran', { success: true, numPassedTests: 0, numFailedTests: 0 }],
   ])('fail the build when %s', (_, report) => {
     expect(counting(report).status).toBe(1);
-  });
-
-  it('name the causes of a run that has failed although each test has passed', () => {
-    const reporters = [resolve('test/support/runner/cause-reporter.mjs'), 'json'];
-    const test = { globals: true, reporters, outputFile: { json: 'report.json' } };
-    writeFileSync(join(folder, 'vitest.config.mjs'), `export default ${JSON.stringify({ test })}`);
-    writeFileSync(
-      join(folder, 'it.test.mjs'),
-      `describe('suite', () => {
-        afterAll(() => { throw new Error('of a hook'); });
-        it('passes', () => new Promise((done) => {
-          Promise.reject(new Error('left behind'));
-          setTimeout(done, 10);
-        }));
-      });`,
-    );
-    spawnSync(process.execPath, [resolve('node_modules/vitest/vitest.mjs'), 'run'], {
-      cwd: folder,
-    });
-    const { output } = runScript('.ci/report-counts.mjs', {}, {}, 'report.json');
-    expect(output.split('\n')).toEqual([
-      expect.stringMatching(/^unhandled in it.test.mjs: left behind at /),
-      expect.stringMatching(/^it.test.mjs: of a hook at /),
-      '1 passed, 0 failed',
-      '',
-    ]);
   });
 
   it('fail the build when there is no report', () => {

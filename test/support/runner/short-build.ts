@@ -47,10 +47,6 @@ export const RELEASE_ONLY: readonly string[] = [
 
   // They test our own checks and scripts, and not the product.
   'test/behavior/compare/compare.slow.test.ts',
-  'test/check/changes.slow.test.ts',
-  'test/check/choose.slow.test.ts',
-  'test/check/command.slow.test.ts',
-  'test/check/deserved.slow.test.ts',
   'test/release/install/newest-sdk.slow.test.ts',
   'test/release/package/builds.slow.test.ts',
   'test/release/package/scripts.slow.test.ts',
