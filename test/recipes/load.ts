@@ -6,6 +6,7 @@ import * as expressRateLimit from 'express-rate-limit';
 import { parseSync } from 'rolldown/utils';
 import * as functions from '../../functions/index.ts';
 import * as once from '../../lib/api/once.ts';
+import * as outbox from '../../lib/api/outbox.ts';
 import * as rateLimit from '../../lib/api/rate-limit.ts';
 import * as recipes from '../../lib/api/recipes.ts';
 import * as schedule from '../../lib/api/schedule.ts';
@@ -29,6 +30,7 @@ const MODULES: Readonly<Record<string, unknown>> = {
   'holdfast/sqs': sqs,
   'holdfast/naming': naming,
   'holdfast/once': once,
+  'holdfast/outbox': outbox,
   'holdfast/rate-limit': rateLimit,
   'holdfast/recipes': recipes,
   'holdfast/schedule': schedule,
