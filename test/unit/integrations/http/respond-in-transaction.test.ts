@@ -1,10 +1,12 @@
 import { describe, expect, test } from 'vitest';
+import { sleep } from '../../../../lib/core/util/clock.ts';
 import type { RespondOptions } from '../../../../lib/integrations/http/index.ts';
 import type { Transaction } from '../../../../lib/transaction/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import type { Library } from '../../../mutation/load.ts';
+import * as surface from '../../../mutation/surface.ts';
 import { allowWarning } from '../../../support/stage/warnings.ts';
-import { counting, post, postRequest, setUp } from './set-up.ts';
+import { counting, post, postRequest, setUp, TABLES } from './set-up.ts';
 
 const TEA = { id: 'tea' };
 
@@ -58,6 +60,82 @@ describe('respondInTransaction', () => {
       await send(post('k'), counting(402));
       await send(post('k'), (tx) => sell(tx).then(counting()));
       return (await countSold()) === 0;
+    },
+  );
+
+  test('stores a refusal with one round trip more than a success', async () => {
+    const latency = { fromMs: 5, toMs: 5 };
+    const table = new surface.VirtualTable({ tables: TABLES, latency, tail: [] });
+    const { clock } = table;
+    const shop = surface.transactions(table.process('api').holdfast, { tables: TABLES });
+    const countTrips = async (statusCode: number) => {
+      const startMs = clock.monotonicMs();
+      const work = (tx: Transaction) => sell(tx).then(() => ({ statusCode }));
+      await clock.run(
+        surface.respondInTransaction(shop, post(`k${statusCode}`), work, { caller: 'ada' }),
+      );
+      return (clock.monotonicMs() - startMs) / 10;
+    };
+    expect([await countTrips(201), await countTrips(404), await countTrips(404)]).toEqual([
+      3, 4, 1,
+    ]);
+  });
+
+  test('stores no refusal that rests on an outdated read', async () => {
+    const { start, send } = openShop();
+    const rival = start('rival').shop;
+    const { statusCode } = await send(post('k'), async (tx) => {
+      if (await tx.get('shop', TEA)) return { statusCode: 201 };
+      await rival.transact(sell, { key: 'rival/1' });
+      return { statusCode: 404 };
+    });
+    expect(statusCode).toBe(201);
+  });
+
+  guarantee(
+    'runs nothing after the insert of a taken name',
+    { without: 'http-insert-assumes-absence' },
+    async (library) => {
+      const { send } = openShop(library);
+      const owners: string[] = [];
+      const create = (caller: string) => {
+        const work = async (tx: Transaction) => {
+          await tx.insert('shop', TEA);
+          return { statusCode: 201, body: owners.push(caller) };
+        };
+        return send(post('k'), work, { caller });
+      };
+      await create('ada');
+      await expect(create('bob')).rejects.toMatchObject({ code: 'check-failed' });
+      return owners.length === 1;
+    },
+  );
+
+  guarantee(
+    'recovers from a burst on one item, although clients repeat their keys',
+    { without: 'http-copies-take-turns' },
+    async (library) => {
+      allowWarning('HOLDFAST_ANSWERED_503');
+      const latency = { fromMs: 4, toMs: 6 };
+      const table = new library.VirtualTable({ tables: TABLES, reservationMs: 36, latency });
+      const { clock } = table;
+      const shop = library.transactions(table.process('api').holdfast, { tables: TABLES });
+      const work = (tx: Transaction) => sell(tx).then(() => ({ statusCode: 201 }));
+      let waiting = 0;
+      const order = async (key: string) => {
+        waiting += 1;
+        for (let copy = 0; copy < 4; copy += 1) {
+          const sending = library.respondInTransaction(shop, post(key), work, { caller: 'ada' });
+          if (await Promise.race([sending, sleep(clock, 2_000)])) break;
+        }
+        waiting -= 1;
+      };
+      for (let id = 0; id < 80; id += 1) void order(`burst-${id}`);
+      for (let id = 0; id < 200; id += 1) {
+        void order(`order-${id}`);
+        await clock.advance(125);
+      }
+      return waiting < 8;
     },
   );
 
