@@ -4,11 +4,10 @@
  *   node scripts/build-page.mjs dist/console
  */
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { dirname, resolve } from 'node:path';
 import { build } from 'esbuild';
 
-const ROOT = fileURLToPath(new URL('..', import.meta.url));
+const ROOT = dirname(import.meta.dirname);
 const SOURCES = resolve(ROOT, 'tools/console/page');
 
 /**
@@ -41,5 +40,4 @@ export async function buildPage(folder) {
   }
 }
 
-const isMain = process.argv[1] === fileURLToPath(import.meta.url);
-if (isMain) await buildPage(process.argv[2] ?? 'dist/console');
+if (import.meta.main) await buildPage(process.argv[2] ?? 'dist/console');

@@ -1,9 +1,8 @@
 import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 
-const ROOT = rootAbove(dirname(fileURLToPath(import.meta.url)));
+const ROOT = rootAbove(import.meta.dirname);
 
 /**
  * Bundles a TypeScript entry into a runnable file below `.build/`, where Node still finds the

@@ -1,7 +1,6 @@
 import { execFile } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
 /** Contents of the page's files by file name. */
@@ -11,7 +10,7 @@ const NAMES = ['index.html', 'icon.svg', 'page.css', 'page.js'];
 
 /** Reads the page from the package. In a clone of the repository, builds it first. */
 export async function readPageFiles(): Promise<PageFiles> {
-  const root = rootAbove(dirname(fileURLToPath(import.meta.url)));
+  const root = rootAbove(import.meta.dirname);
   const script = join(root, 'scripts/build-page.mjs');
   const isClone = existsSync(script);
   if (isClone) await promisify(execFile)(process.execPath, [script, '.build/console']);

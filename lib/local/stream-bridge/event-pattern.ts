@@ -70,7 +70,7 @@ function excluded(operand: unknown): readonly unknown[] {
 }
 
 function wildcard(text: string): RegExp {
-  const parts = text.split('*').map((part) => part.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'));
+  const parts = text.split('*').map(RegExp.escape);
   return new RegExp(`^${parts.join('.*')}$`, 's');
 }
 

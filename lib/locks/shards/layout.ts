@@ -22,7 +22,7 @@ export interface Layout {
 export const PLACEHOLDER_ID = 'sharded: upgrade Holdfast to see its holders/shards';
 
 /**
- * Creates the row. To a process that knows no shards it is a semaphore of no permits, which fits
+ * Creates the row. To a process that declares no shards it is a semaphore of no permits, which fits
  * no declaration. The placeholder holds more than any `resize()` can ask for, so that fails too.
  */
 export function declareLayout(

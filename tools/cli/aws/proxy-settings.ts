@@ -24,15 +24,13 @@ export class ProxySettings {
     this.#exceptions = exceptions;
   }
 
-  /** Returns true if requests to this host go past the proxy. */
-  bypasses(proxy: URL, host: string, port: number): boolean {
+  /** Returns the `proxyEnv` of an agent. In Node's `NO_PROXY`, only a leading dot includes subdomains. */
+  forNode(proxy: URL): NodeJS.ProcessEnv {
+    const hosts = this.#exceptions.map((exception) => exception.replace(/^\*?\.|[[\]]/g, ''));
     // Another machine can't reach what listens on this one, such as `holdfast dev`.
-    if (LOOPBACK.test(host) && !LOOPBACK.test(proxy.hostname)) return true;
-    const names = [host, `${host}:${port}`].map((name) => `.${name.toLowerCase()}`);
-    return this.#exceptions.some((exception) => {
-      const suffix = `.${exception.replace(/^\*?\.|[[\]]/g, '')}`;
-      return names.some((name) => name.endsWith(suffix));
-    });
+    const local = LOOPBACK.test(proxy.hostname) ? [] : ['localhost,127.0.0.0-127.255.255.255,::1'];
+    const NO_PROXY = [...hosts.flatMap((host) => [host, `.${host}`]), ...local].join();
+    return { HTTP_PROXY: proxy.href, HTTPS_PROXY: proxy.href, NO_PROXY };
   }
 
   /** Describes the settings without user names and passwords. */

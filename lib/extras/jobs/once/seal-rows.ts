@@ -45,7 +45,7 @@ export function maySeal({ grant, token, state }: Hold, own: Result, keepMs: numb
 
 /**
  * - `token = :token`: the run has had the lock ever since its take. A second copy finds no entry.
- * - `free` stays 0: a release that knows no seals throws `count-mismatch` instead of running again.
+ * - `free` stays 0, as in every stored seal: the key's unit stays taken, so no take can run it again.
  * - `keep`: the withdrawal of another process's take must not change the row's TTL.
  */
 const SEAL = updateText(

@@ -22,9 +22,7 @@ export class Carts {
   }
 
   /** Returns the number of transactions that wrote something. */
-  async step({ shop, clock, random, release }: Client): Promise<number> {
-    // Earlier releases don't notice an added attribute.
-    if (release !== 'current') return 0;
+  async step({ shop, clock, random }: Client): Promise<number> {
     const key = { id: `cart-${Math.floor(this.#steps++ / STEPS_PER_CART)}` };
     const create = async (tx: Transaction) => {
       if (await tx.get(ITEMS, key)) return 0;

@@ -20,9 +20,7 @@ export class Rooms {
   }
 
   /** Returns the number of transactions that wrote something. */
-  async step({ shop, clock, random, release }: Client): Promise<number> {
-    // The pinned release accepts any version on an item that had none.
-    if (release !== 'current') return 0;
+  async step({ shop, clock, random }: Client): Promise<number> {
     const key = { id: `room-${this.#rooms.length}` };
     this.#rooms.push(key.id);
     const item = encodeItem({ ...key, beds: 2 });

@@ -55,11 +55,9 @@ export class ChangingCountWorkload implements Workload {
     const { engine, clock, random } = client;
     const { requestTimeoutMs, leaseMs } = this.#habits;
     const label = `${client.name}.${client.incarnation}`;
-    // The last release doesn't stand by, so a mixed fleet keeps its count.
-    const isMixed = world.clients.some(({ release }) => release !== 'current');
     while (!this.#isDecided(world)) {
       const isLast = world.phase !== 'faulty';
-      const count = isLast || isMixed ? this.#lastCount : random.pick(COUNTS);
+      const count = isLast ? this.#lastCount : random.pick(COUNTS);
       const settings = { engine, clock, random, label, requestTimeoutMs, namespace: NAMESPACE };
       const holdfast = createHoldfast(client, { ...settings, mode: 'service' });
       const work = this.#workOf(client, world, count);

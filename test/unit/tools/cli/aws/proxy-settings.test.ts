@@ -1,3 +1,4 @@
+import { Agent, request } from 'node:http';
 import { expect, test } from 'vitest';
 import { ProxySettings } from '../../../../../tools/cli/aws/proxy-settings.ts';
 
@@ -29,8 +30,11 @@ test.each([
   ['', 'localhost', true],
   ['', '127.0.0.1', true],
 ])('with NO_PROXY=%s, %s bypasses a proxy on another machine: %s', (NO_PROXY, host, bypasses) => {
-  const settings = ProxySettings.read({ HTTPS_PROXY: PROXY, NO_PROXY });
-  expect(settings?.bypasses(new URL(PROXY), host, 443)).toBe(bypasses);
+  const proxyEnv = ProxySettings.read({ HTTP_PROXY: PROXY, NO_PROXY })?.forNode(new URL(PROXY));
+  const agent = new Agent({ proxyEnv });
+  // Nothing connects. A request for a proxy has the whole address as its path.
+  agent.createConnection = () => undefined;
+  expect(request({ agent, host, port: 443 }).path === '/').toBe(bypasses);
 });
 
 test.each([
