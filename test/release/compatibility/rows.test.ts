@@ -218,6 +218,14 @@ const KINDS: Record<string, (writer: Process, reader: Process) => Promise<void>>
     await limiters[0].refund('key', { units: 3 });
     expect(await limiters[1].tryTake('key')).toMatchObject({ allowed: true, remaining: 6 });
   },
+  async 'raised rate limits'(...both) {
+    const plan = (it: Process, limit: number) =>
+      it.rateLimit(it.holdfast, 'a', { limit, perMs: 24 * HOUR_MS });
+    await plan(both[0], 10).tryTake('key', { units: 8 });
+    await plan(both[0], 100).tryTake('key');
+    await plan(both[1], 100).refund('key', { units: 3 });
+    expect(await plan(both[1], 100).tryTake('key')).toMatchObject({ remaining: 93 });
+  },
   async 'transactions and their keys'(...both) {
     const [first, second] = both.map((it) => it.transactions(it.holdfast, { tables: TABLES }));
     const count = async (tx: Process) => {
@@ -259,6 +267,7 @@ const MISSES: Record<string, string> = {
   quotas: 'to be greater than or equal to 60000',
   'rate limits': GRANTED,
   'refunded rate limits': 'to match object { allowed: true, remaining: 6 }',
+  'raised rate limits': 'to match object { remaining: 93 }',
   'transactions and their keys': 'expected { n: 2 } to deeply equal { n: 1 }',
 };
 

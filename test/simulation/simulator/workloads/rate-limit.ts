@@ -12,6 +12,7 @@ import {
 import { failed, passed } from '../../checkers/verdict.ts';
 import type { SimulatedClient } from '../client.ts';
 import { rateLimit } from '../releases.ts';
+import { emittedWarnings } from '../warnings.ts';
 import type { CheckResult, Workload } from '../workload.ts';
 import type { World } from '../world.ts';
 import { drawHabits, Endings, type Habits, repeat, runSession, type Thread } from './session.ts';
@@ -137,7 +138,11 @@ export class RateLimitWorkload implements Workload {
   async #refund({ world }: Thread, limiter: RateLimit, key: string, units: number): Promise<void> {
     const refund = { key, units, calledMs: world.clock.monotonicMs(), returnedMs: Infinity };
     this.#refunds.push(refund);
+    const { length } = emittedWarnings();
     await limiter.refund(key, { units });
+    // A refund that returns with this warning may still be on its way.
+    const warnings = emittedWarnings().slice(length);
+    if (warnings.some((message) => message.includes('a refund ended before'))) return;
     refund.returnedMs = world.clock.monotonicMs();
   }
 

@@ -1,8 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { guarantee } from '../../../mutation/control.ts';
+import { allowWarning, captureWarnings } from '../../../support/stage/warnings.ts';
 import { DAY_MS, MINUTE_MS, setUp } from './set-up.ts';
 
 const BUDGET = { limit: 1_000, perMs: 366 * DAY_MS };
+
+const isWrite = ({ operation }: { operation: string }) => operation === 'write';
 
 /** Starts a process that has used up the budget. */
 async function useUp(library?: Parameters<typeof setUp>[1]) {
@@ -130,6 +133,61 @@ describe('refund()', () => {
       await clock.run(other.tryTake('', { units: BUDGET.limit }));
       await clock.advance(2 * MINUTE_MS);
       return (await remaining()) === 0;
+    },
+  );
+
+  for (const [ending, options] of [
+    ['its retries end', {}],
+    ['its timeout ends', { timeoutMs: 300 }],
+  ] as const) {
+    guarantee(
+      `counts once for a caller who retries errors, if no response has come when ${ending}`,
+      { without: 'rate-refund-throws-in-doubt' },
+      async (library) => {
+        allowWarning('HOLDFAST_REFUND_UNCONFIRMED');
+        const { clock, limiter, network, remaining } = await useUp(library);
+        const refund = () => limiter.refund('', { units: 20, ...options });
+        const fault = network.onEvery({ kind: 'lose-answer' }, isWrite);
+        await clock.run(
+          refund().catch(() => {
+            fault.end();
+            return refund();
+          }),
+        );
+        return (await remaining()) === 20;
+      },
+    );
+  }
+
+  test('warns if its write may be lost', async () => {
+    const warnings = captureWarnings();
+    const { clock, limiter, network } = await useUp();
+    network.onEvery({ kind: 'drop' }, isWrite);
+    await clock.run(limiter.refund());
+    expect(warnings).toEqual([expect.stringContaining('its units may be lost')]);
+  });
+
+  test('throws if the table has rejected each write, so that a retry counts', async () => {
+    const { clock, limiter, network, remaining } = await useUp();
+    const fault = network.onEvery({ kind: 'reject', reason: 'throttled' }, isWrite);
+    await expect(clock.run(limiter.refund())).rejects.toMatchObject({ code: 'store-unavailable' });
+    fault.end();
+    await clock.run(limiter.refund());
+    expect(await remaining()).toBe(1);
+  });
+
+  guarantee(
+    'leaves a call that has thrown out of a shared write',
+    { without: 'rate-refund-sent-for-a-failed-call' },
+    async (library) => {
+      const { clock, limiter, network, remaining } = await useUp(library);
+      network.onNext({ kind: 'delay', byMs: 500 });
+      const stop = new AbortController();
+      clock.startTimer(100, () => stop.abort('stopped'));
+      const hasty = limiter.refund('', { units: 20, signal: stop.signal }).catch((error) => error);
+      const [error] = await clock.run(Promise.all([hasty, limiter.refund()]));
+      expect(error).toBe('stopped');
+      return (await remaining()) === 1;
     },
   );
 

@@ -126,12 +126,54 @@ describe('after an upgrade,', () => {
     },
   );
 
+  test("a refund before the tenant's next call gives back all its units", async () => {
+    const { clock, plan } = setUp();
+    await plan(10).take(8);
+    const large = plan(1_000);
+    await clock.run(large.limiter.refund('acme', { units: 5 }));
+    expect(await large.peek()).toBe(997);
+  });
+
+  guarantee(
+    'a refund that the conversion overtakes gives back its units, and not its share',
+    { without: 'rate-refund-overtaken-by-upgrade' },
+    async (library) => {
+      const { clock, plan } = setUp(library);
+      const small = plan(10);
+      await small.take(5);
+      small.network.onNextWrite({ kind: 'delay', byMs: 500 });
+      const refunding = small.limiter.refund('acme', { units: 5 });
+      await plan(1_000).take(500);
+      await clock.run(refunding);
+      return (await plan(1_000).peek()) === 500;
+    },
+  );
+
+  test('a second one on the same day counts at once', async () => {
+    const { plan } = setUp();
+    const taken = [await plan(10).take(10), await plan(100).take(90)];
+    expect([...taken, await plan(1_000).peek()]).toEqual([true, true, 900]);
+  });
+
+  test.each(['a day', 'a reset'])('the same one counts again after %s', async (event) => {
+    const { clock, plan } = setUp();
+    await plan(10).take(10);
+    await plan(1_000).take();
+    await (event === 'a day' ? clock.advance(DAY_MS) : clock.run(plan(10).limiter.reset('acme')));
+    await plan(10).take(10);
+    expect(await plan(1_000).peek()).toBe(990);
+  });
+
   test('the embedded table accepts the statements', async () => {
     await using holdfast = await localHoldfast();
     const plan = (limit: number) => rateLimit(holdfast, 'api', { limit, perMs: 300 * DAY_MS });
     await plan(10).tryTake('acme', { units: 9 });
     for (const limit of [1_000, 10, 1_000]) await plan(limit).tryTake('acme');
     expect((await plan(1_000).peek('acme')).remaining).toBe(889);
+    await plan(2_000).refund('acme', { units: 11 });
+    expect((await plan(2_000).peek('acme')).remaining).toBe(1_900);
+    await plan(2_000).reset('acme');
+    expect((await plan(10).peek('acme')).remaining).toBe(10);
   });
 });
 
@@ -141,11 +183,29 @@ guarantee(
   async (library) => {
     const { plan } = setUp(library);
     const plans = [plan(100), plan(10)];
-    let allowed = 0;
+    await plan(100).take(80);
+    let allowed = 80;
     for (let round = 0; round < 100; round += 1) {
       for (const each of plans) allowed += Number(await each.take());
     }
     return allowed <= 100;
+  },
+);
+
+guarantee(
+  'calls under a larger limit refill a smaller one only once',
+  { without: 'rate-upgrade-repeated' },
+  async (library) => {
+    const { clock, plan } = setUp(library);
+    const [small, large] = [plan(10), plan(1_000)];
+    let allowed = 0;
+    for (let hour = 0; hour < 48; hour += 1) {
+      while (await small.take()) allowed += 1;
+      await large.take();
+      await clock.advance(HOUR_MS);
+    }
+    // The first bucket, the refill of two days, and one conversion.
+    return allowed <= 10 + 20 + 10;
   },
 );
 
