@@ -21,7 +21,7 @@ export async function pack(dist: string, tarball: string): Promise<void> {
     const filter = (path: string) => !path.endsWith('node_modules');
     for (const file of PAPERS) cpSync(file, join(stage, file), { recursive: true, filter });
     for (const file of LEFTOVERS) cpSync('package.json', join(stage, 'examples/serverless', file));
-    // npm 10 runs `prepare` despite `--ignore-scripts`.
+    // Without its scripts, the package isn't built again.
     const { scripts: _, ...manifest } = JSON.parse(readFileSync('package.json', 'utf8'));
     writeFileSync(join(stage, 'package.json'), JSON.stringify(manifest));
     // Prints only the file's name. With `--json`, npm 11 prints an array, and npm 12 an object.
