@@ -6,30 +6,35 @@ import { Stage } from '../../../support/stage/stage.ts';
 
 const THROTTLED = { kind: 'reject', reason: 'throttled' } as const;
 
-for (const processes of [1, 24]) {
-  guarantee(
-    `a capped table records all work that has run in ${processes} processes`,
-    { without: 'every-record-backs-off' },
-    async (lib) => {
-      const table = new lib.VirtualTable();
-      const { clock } = table;
-      table.capacity.capTable({ writeUnitsPerSecond: 1 });
-      const servers = Array.from({ length: processes }, () => table.process('server').holdfast);
-      const unrecorded = new Set<string>();
-      const calls: Promise<unknown>[] = [];
-      while (calls.length < 48) {
-        for (const holdfast of servers) {
-          const key = `payment/${calls.length}`;
-          const paying = lib.once(holdfast, key, () => void unrecorded.add(key));
-          calls.push(paying.then(() => unrecorded.delete(key)).catch(() => {}));
-          await clock.advance(500);
-        }
-      }
-      await clock.run(Promise.all(calls));
-      return unrecorded.size === 0;
-    },
-  );
+/** Returns the payments that have run on a capped table, and whose calls have failed all the same. */
+async function countUnrecorded(lib: Library, processes: number): Promise<number> {
+  const table = new lib.VirtualTable();
+  const { clock } = table;
+  table.capacity.capTable({ writeUnitsPerSecond: 1 });
+  const servers = Array.from({ length: processes }, () => table.process('server').holdfast);
+  const unrecorded = new Set<string>();
+  const calls: Promise<unknown>[] = [];
+  while (calls.length < 96) {
+    for (const holdfast of servers) {
+      const key = `payment/${calls.length}`;
+      const paying = lib.once(holdfast, key, () => void unrecorded.add(key));
+      calls.push(paying.then(() => unrecorded.delete(key)).catch(() => {}));
+      await clock.advance(500);
+    }
+  }
+  await clock.run(Promise.all(calls));
+  return unrecorded.size;
 }
+
+test('a capped table records all work that has run in one process', async () => {
+  expect(await countUnrecorded(await loadLibrary(), 1)).toBe(0);
+});
+
+guarantee(
+  'a capped table records all work that has run in 24 processes',
+  { without: 'every-record-backs-off' },
+  async (lib) => (await countUnrecorded(lib, 24)) === 0,
+);
 
 /** Lets three runs of one process finish while the table throttles every write. */
 async function stall(lib: Library) {

@@ -157,6 +157,35 @@ export const JOBS_SEAL_MUTANTS = [
     replace: "    if ('failure' in reply) return;\n    // Also call the take off",
   },
   {
+    name: 'early-take-beside-throttled-reads',
+    realBug:
+      'while reads are throttled, each call needs a second read, and hardly any ends in time',
+    file: 'lib/extras/jobs/once/early-take.ts',
+    find: ' && !areReadsFailing',
+    replace: '',
+  },
+  {
+    name: 'try-outlives-its-call',
+    realBug: 'calls that have timed out go on taking their keys, and use up the write capacity',
+    file: 'lib/extras/jobs/job-runner.ts',
+    find: 'lock.tryAcquire({ ...lease, signal })',
+    replace: 'lock.tryAcquire(lease)',
+  },
+  {
+    name: 'each-throttled-take-is-read-back',
+    realBug: 'on a table whose writes are throttled, each retry of a take costs a read too',
+    file: 'lib/core/hold/acquire/acquire.ts',
+    find: 'ageMs < FREE_ROW_TRUSTED_MS',
+    replace: 'false',
+  },
+  {
+    name: 'throttled-take-trusts-a-free-row-forever',
+    realBug: 'a call whose takes stay throttled never sees that another process has done its work',
+    file: 'lib/core/hold/acquire/acquire.ts',
+    find: 'ageMs < FREE_ROW_TRUSTED_MS',
+    replace: 'ageMs < Infinity',
+  },
+  {
     name: 'early-take-outlives-its-handler',
     realBug: 'Lambda freezes a duplicate with its take in the row',
     file: 'lib/extras/jobs/once/once-call.ts',
