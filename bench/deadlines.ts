@@ -1,8 +1,8 @@
 /**
  * Measures a server whose calls have a `timeoutMs`, on a table that is too slow for its 50
- * connections. Runs in virtual time:
+ * connections, or throttled. Runs in virtual time:
  *
- *   npm run bench -- deadlines            a minute of mixed calls, and 30 random overloads
+ *   npm run bench -- deadlines            mixed calls, 30 random overloads, and throttled tables
  *   npm run bench -- deadlines --quick    a few seconds, to check that everything works
  *
  * Exits with 1 if a target is missed.
@@ -10,5 +10,6 @@
 import { runBenchmark } from './common/run-benchmark.ts';
 import { mixedCalls } from './deadlines/mixed-calls.ts';
 import { overload } from './deadlines/overload.ts';
+import { throttled } from './deadlines/throttled.ts';
 
-await runBenchmark('deadlines', [mixedCalls, overload]);
+await runBenchmark('deadlines', [mixedCalls, overload, throttled]);
