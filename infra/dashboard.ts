@@ -12,7 +12,18 @@ import type { Function as LambdaFunction } from 'aws-cdk-lib/aws-lambda';
 import { Construct } from 'constructs';
 import type { FanOut } from './fan-out.ts';
 import type { GarbageSweep } from './garbage-sweep.ts';
-import { HOURLY, MAXIMUM, MINUTE, mappingCount, ownMetric, SUM, tableCount } from './metrics.ts';
+import {
+  HOURLY,
+  MAXIMUM,
+  MINUTE,
+  mappingCount,
+  oldestDue,
+  ownMetric,
+  relayCount,
+  SUM,
+  tableCount,
+} from './metrics.ts';
+import type { OutboxQueue } from './outbox.ts';
 import type { Parts } from './parts.ts';
 import type { RolloutGuard } from './rollout-guard.ts';
 import type { Sentinel } from './sentinel.ts';
@@ -27,6 +38,9 @@ const WIDTH = 24;
 
 /** Dashboard with a row for the alarms, one for the table, and one for each function. */
 export class Dashboard extends Construct {
+  readonly #dashboard: CloudWatchDashboard;
+  #backlogs: GraphWidget | undefined;
+
   constructor(scope: Construct, id: string, props: DashboardProps) {
     super(scope, id);
     const { parts, alarms } = props;
@@ -39,7 +53,25 @@ export class Dashboard extends Construct {
       ...rolloutGuards.map(ofRolloutGuard),
       ...(garbageSweep === undefined ? [] : [ofGarbageSweep(table, garbageSweep)]),
     ];
-    new CloudWatchDashboard(this, 'Dashboard', { widgets: rows });
+    this.#dashboard = new CloudWatchDashboard(this, 'Dashboard', { widgets: rows });
+  }
+
+  /** Shows nothing of the outbox's queue, which may be in a stack that depends on this one. */
+  addOutbox(outbox: OutboxQueue): void {
+    if (this.#backlogs === undefined) {
+      const { relay } = outbox;
+      const row = graphs({
+        'Relay: invocations': invocations(relay.handler),
+        'Relay: late or without a queue': [
+          relayCount(relay, 'Missed'),
+          relayCount(relay, 'WithoutQueue'),
+        ],
+        'Outboxes: oldest due message, ms': [],
+      });
+      this.#dashboard.addWidgets(...row);
+      this.#backlogs = row.at(-1);
+    }
+    this.#backlogs?.addLeftMetric(oldestDue(outbox).with({ label: outbox.label }));
   }
 }
 
@@ -120,7 +152,7 @@ function invocations(handler: LambdaFunction): IMetric[] {
 }
 
 /** Creates a row of graphs, with their titles as keys. */
-function graphs(metricsByTitle: Readonly<Record<string, IMetric[]>>): IWidget[] {
+function graphs(metricsByTitle: Readonly<Record<string, IMetric[]>>): GraphWidget[] {
   const entries = Object.entries(metricsByTitle);
   const width = WIDTH / entries.length;
   return entries.map(([title, left]) => new GraphWidget({ title, left, width }));
