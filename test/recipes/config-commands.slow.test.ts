@@ -43,7 +43,7 @@ describe.each([
     );
     const cli = new TestCli({ environment: process.env });
     await cli.run(verb === 'rollback' ? [...words, '--yes'] : words);
-    return (await document.get({ maxAgeMs: 0 })).value.from;
+    return String((await document.get({ maxAgeMs: 0 })).value.from);
   }
 
   test("neither overwrite a colleague's change nor undo a rollback", async () => {

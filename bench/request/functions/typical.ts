@@ -17,7 +17,7 @@ export const handler = holdfast.handler(async ({ id }: { id: string }) => {
     await shop.transact(async (tx) => {
       const key = { pk: `account/${id}`, sk: 'account' };
       const account = await tx.get('accounts', key);
-      tx.put('accounts', { ...key, owed: Number(account?.owed ?? 0) + value.price });
+      tx.put('accounts', { ...key, owed: Number(account?.owed ?? 0) + (value.price ?? 3) });
     });
   });
   return process.cpuUsage();

@@ -112,7 +112,7 @@ describe('a document on the local stack', () => {
     ['old in a plain subscriber, as on AWS', (react: () => Promise<unknown>) => react, 1],
   ])('is %s', async (_, wrap, expected) => {
     const patient = config<{ cents: number }>(holdfast, 'prices', { pollMs: 60_000 });
-    const seen: number[] = [];
+    const seen: unknown[] = [];
     const handler = wrap(async () => seen.push((await patient.get()).value.cents));
     using _subscription = await stack.subscribe(
       holdfast.handler(handler as () => Promise<unknown>),

@@ -28,7 +28,8 @@ export class Configs {
   }
 
   of(process: Process, options: Omit<ConfigOptions<Limits>, 'schema'> = {}): Config<Limits> {
-    return this.#library.config<Limits>(process.holdfast, 'it', options);
+    // These tests publish only whole documents.
+    return this.#library.config<Limits>(process.holdfast, 'it', options) as Config<Limits>;
   }
 
   /** Publishes values, one after the other. Returns the last version. */

@@ -57,11 +57,11 @@ describe('a configuration', () => {
     const limits = config<{ a: { b: number[] } }>(a.holdfast, 'it', { fallback: { a: { b: [] } } });
     await configs.stage.run(limits.get());
     expect(limits.current).toEqual({ a: { b: [] } });
-    expect(() => limits.current.a.b.push(1)).toThrow(TypeError);
+    expect(() => limits.current.a?.b?.push(1)).toThrow(TypeError);
     await configs.stage.run(limits.publish({ a: { b: [1] } }));
     await configs.stage.run(limits.ready());
     const first = limits.current;
-    expect(() => first.a.b.push(2)).toThrow(TypeError);
+    expect(() => first.a?.b?.push(2)).toThrow(TypeError);
     await configs.stage.run(limits.get({ maxAgeMs: 0 }));
     expect(limits.current).toBe(first);
   });
@@ -236,7 +236,7 @@ describe('a fallback', () => {
     const fallback = { url: new URL('https://example.com/') };
     const link = config<typeof fallback | null>(stage.process('a').holdfast, 'it', { fallback });
     await stage.run(link.ready());
-    expect(link.current?.url.host).toBe('example.com');
+    expect(link.current?.url?.host).toBe('example.com');
     await stage.run(link.publish(null));
     expect((await stage.run(link.get())).value).toBeNull();
   });
