@@ -91,6 +91,11 @@ const onItem = (id: string, n: number, note: unknown): Record<string, Omit<Step,
     },
     run: (tx) => tx.update('items', { id }, { add: { n }, mustExist: false }),
   },
+  getCount: {
+    // A function that returns the whole item would make the commit give it a version.
+    expect: (draft) => read(draft, id)?.n,
+    run: async (tx) => (await tx.get('items', { id }))?.n,
+  },
   countExisting: {
     // The read comes first, so that the step's error doesn't depend on what the run has read.
     expect: (draft) => {
@@ -206,12 +211,14 @@ function stepsOf<Given extends unknown[]>(
 ): fc.Arbitrary<Step> {
   return given.chain((values) =>
     fc.constantFrom(
-      ...Object.entries(make(...values)).map(([kind, step]) => {
-        const text = `${kind} ${JSON.stringify(values)}`;
-        return { ...step, text, [fc.toStringMethod]: () => text };
-      }),
+      ...Object.entries(make(...values)).map(([kind, step]) => named(step, kind, values)),
     ),
   );
+}
+
+function named(step: Omit<Step, 'text'>, kind: string, values: readonly unknown[]): Step {
+  const text = `${kind} ${JSON.stringify(values)}`;
+  return Object.assign({ ...step, text }, { [fc.toStringMethod]: () => text });
 }
 
 const number = fc.constantFrom(0, -1, 2 ** 40);
@@ -232,3 +239,24 @@ export const steps: fc.Arbitrary<Step[]> = fc.oneof(
     .concat(fc.oneof(itemStep, otherStep, holdStep))
     .map((step) => fc.array(step, { minLength: 1, maxLength: 6 })),
 );
+
+/** Steps for a comparison with a loop, which needs no prediction. Some require their item. */
+export const groupSteps: fc.Arbitrary<Pick<Step, 'run'>[]> = fc
+  .tuple(steps, fc.constantFrom(undefined, undefined, ...IDS), fc.nat(3))
+  .map(([all, id, index]) => {
+    const some: Pick<Step, 'text' | 'run'>[] = all.slice(0, 3);
+    const run = (tx: Transaction) => tx.update('items', { id }, { add: { n: 1 } });
+    return id === undefined ? some : some.toSpliced(index, 0, { text: `require ${id}`, run });
+  });
+
+/** A count, a look at its sum, and a write that may drop it, beside a rival that also counts. */
+export function countsOf(id: string): fc.Arbitrary<{ steps: Step[]; rival: Step[] }> {
+  const all = { ...onItem(id, 1, null), ...onStatement(id, 1) };
+  const oneOf = (...kinds: string[]) =>
+    fc.constantFrom(...kinds.map((kind) => named(all[kind] as Step, kind, [id])));
+  const last = oneOf('delete', 'addDelete', 'put', 'addPut', 'set', 'count');
+  return fc.record({
+    steps: fc.tuple(oneOf('count'), oneOf('getCount'), last),
+    rival: fc.tuple(oneOf('addUpdate', 'count')),
+  });
+}

@@ -2,6 +2,7 @@ import { AsyncLocalStorage } from 'node:async_hooks';
 import { isDeepStrictEqual } from 'node:util';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { encodeItem } from '../../lib/core/table/codec.ts';
 import type { Transaction } from '../../lib/transaction/index.ts';
 /** Generated transactions on a healthy table must do what their steps do to a plain model. */
 import { expectFound } from '../mutation/control.ts';
@@ -10,7 +11,16 @@ import { endingOf } from '../support/features/transactions.ts';
 import { checkProperty } from '../support/runner/check-property.ts';
 import { propertySeed } from '../support/runner/seed.ts';
 import { Stage } from '../support/stage/stage.ts';
-import { type Data, type Draft, IDS, NAMES, type Step, steps } from './transaction-steps.ts';
+import {
+  countsOf,
+  type Data,
+  type Draft,
+  groupSteps,
+  IDS,
+  NAMES,
+  type Step,
+  steps,
+} from './transaction-steps.ts';
 
 const tables = { items: ['id'] };
 
@@ -32,14 +42,14 @@ interface Call {
 
 /** An input of a group commit. */
 interface Input {
-  readonly steps: readonly Step[];
+  readonly steps: readonly Pick<Step, 'run'>[];
   readonly key: number;
   readonly fingerprint: number;
   readonly throws: boolean;
 }
 
 /** The function catches the error of each step, so that the next one follows it anyway. */
-async function outcomesOf(all: readonly Step[], take: (step: Step) => unknown) {
+async function outcomesOf<Each>(all: readonly Each[], take: (step: Each) => unknown) {
   const outcomes: unknown[] = [];
   for (const step of all) outcomes.push(await endingOf((async () => take(step))()));
   return outcomes;
@@ -190,6 +200,19 @@ class Fleet {
 
 type Command = fc.AsyncCommand<Model, Fleet>;
 
+function transactCommand(call: Call): Command {
+  return {
+    check: () => true,
+    async run(model, fleet) {
+      const { ending, released } = await predict(model, call);
+      const real = await fleet.stage.run(fleet.transact(call));
+      expect(real).toEqual({ ending, released: released.sort() });
+      expect(await fleet.stage.run(fleet.read())).toEqual(model.data);
+    },
+    toString: () => fc.stringify({ ...call, key: call.key?.length }),
+  };
+}
+
 const transact = fc
   .record<Call>({
     process: fc.nat(1),
@@ -198,18 +221,7 @@ const transact = fc
     end: fc.constantFrom('returns', 'returns', 'returns', 'returns', 'throws', 'dies'),
     rival: fc.option(steps, { nil: undefined, freq: 2 }),
   })
-  .map(
-    (call): Command => ({
-      check: () => true,
-      async run(model, fleet) {
-        const { ending, released } = await predict(model, call);
-        const real = await fleet.stage.run(fleet.transact(call));
-        expect(real).toEqual({ ending, released: released.sort() });
-        expect(await fleet.stage.run(fleet.read())).toEqual(model.data);
-      },
-      toString: () => fc.stringify({ ...call, key: call.key?.length }),
-    }),
-  );
+  .map(transactCommand);
 
 const restart = fc.nat(1).map(
   (process): Command => ({
@@ -220,26 +232,42 @@ const restart = fc.nat(1).map(
 );
 
 /** Other code puts an item, which then has no version. */
-const putOutside = fc.constantFrom(...IDS).map(
-  (id): Command => ({
+function putCommand(item: { id: string; n?: number }): Command {
+  return {
     check: () => true,
     async run(model, fleet) {
-      model.data.items.set(id, { id, n: 7 });
-      fleet.stage.tables.write({
-        kind: 'put',
-        table: 'items',
-        item: { id: { S: id }, n: { N: '7' } },
-      });
+      model.data.items.set(item.id, item);
+      fleet.stage.tables.write({ kind: 'put', table: 'items', item: encodeItem(item) });
     },
-    toString: () => `put ${id} outside`,
+    toString: () => `put ${JSON.stringify(item)} outside`,
+  };
+}
+
+const putOutside = fc.constantFrom(...IDS).map((id) => putCommand({ id, n: 7 }));
+
+/** Two processes count in an item that has neither a version nor the attribute. */
+const countInNewItem = fc.constantFrom(...IDS).chain((id) =>
+  countsOf(id).map((counts): Command => {
+    const put = putCommand({ id });
+    const count = transactCommand({ process: 0, key: undefined, end: 'returns', ...counts });
+    return {
+      check: () => true,
+      async run(model, fleet) {
+        for (const each of [put, count]) await each.run(model, fleet);
+      },
+      toString: () => `${put}, ${count}`,
+    };
   }),
 );
 
 function property(library: Library) {
-  const commands = fc.commands([transact, transact, transact, restart, putOutside], {
-    maxCommands: 8,
-    size: 'max',
-  });
+  const commands = fc.commands(
+    [transact, transact, transact, restart, putOutside, countInNewItem],
+    {
+      maxCommands: 8,
+      size: 'max',
+    },
+  );
   return fc.property(commands, (all) => {
     const data = { items: new Map(), owners: new Map(), numbers: 0, versions: [] };
     const model: Model = { data, results: new Map() };
@@ -264,6 +292,7 @@ function findDifference(error: unknown): string {
 
 test.each([
   ['transaction-drops-a-condition', 'differs in items'],
+  ['sum-hides-absent-attribute', 'differs in ending'],
   ['transaction-releases-one-permit', 'differs in released'],
 ] as const)('the model of transactions finds the bug %s', async (mutant, violation) => {
   const options = { ...RUNS, endOnFailure: true };
@@ -273,7 +302,7 @@ test.each([
 
 function groupProperty(library: Library) {
   const input = fc.record<Input>({
-    steps: steps.map((all) => all.slice(0, 3)),
+    steps: groupSteps,
     key: fc.nat(30),
     fingerprint: fc.constantFrom(1, 1, 2),
     throws: fc.constantFrom(false, false, false, true),
@@ -294,7 +323,7 @@ test('a group commit does what a loop of transactions does', async () => {
 
 test.each([
   ['batch-keeps-writes-of-an-error', 'differs in data'],
-  ['batch-shares-rows', 'differs in endings, data'],
+  ['batch-shares-rows', 'differs in data'],
   ['batch-reports-a-clash', 'differs in endings'],
 ] as const)('the loop of transactions finds the bug %s', async (mutant, violation) => {
   const options = { ...RUNS, endOnFailure: true };

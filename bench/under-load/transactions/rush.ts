@@ -70,7 +70,7 @@ function createItems({ table }: LoadWorld, { kilobytes = 1 }: Rush): void {
     const item = {
       ...addressOf(id).key,
       n: numberOf(count),
-      _v: { S: 'first' },
+      _v: { S: '0123456789abcdef' },
       text: { S: text },
     };
     table.engine.tables.write({ kind: 'put', table: DATA, item });

@@ -33,8 +33,30 @@ const BARE_IDS = [
  */
 export function lacksId(key: string): boolean {
   if (NOTHING_AFTER_SEPARATOR.test(key) || NULL_AFTER_ONE_WORD.test(key)) return true;
-  for (const part of key.replace(PRINTED_OBJECT, 'undefined').split(SEPARATOR).toReversed()) {
-    if (part.trim() === 'null') return true;
+  const parts = partsOf(key).map((part) => (part.trim() === 'null' ? 'undefined' : part));
+  return endsUndefined(parts);
+}
+
+/**
+ * Like {@link lacksId}, but only for `undefined`, `NaN`, and a printed object. Unlike `null` or an
+ * empty part, these come from a mistake, and not from a request's data.
+ */
+export function hasUndefinedId(key: string): boolean {
+  return endsUndefined(partsOf(key));
+}
+
+/** True if the key is only an id, and so doesn't tell which operation it stands for. */
+export function isBareId(key: string): boolean {
+  return BARE_IDS.some((shape) => shape.test(key));
+}
+
+function partsOf(key: string): string[] {
+  return key.replace(PRINTED_OBJECT, 'undefined').split(SEPARATOR);
+}
+
+/** True if a part has `undefined` or `NaN`, and no long id follows. */
+function endsUndefined(parts: readonly string[]): boolean {
+  for (const part of parts.toReversed()) {
     const words = part.split(WORD_SEPARATOR);
     // Random ids contain `-NaN` now and then, but never the nine letters of `undefined`.
     const isRandom = isRandomText(part.replaceAll('NaN', ''));
@@ -46,11 +68,6 @@ export function lacksId(key: string): boolean {
     if (last >= 0) return true;
   }
   return false;
-}
-
-/** True if the key is only an id, and so doesn't tell which operation it stands for. */
-export function isBareId(key: string): boolean {
-  return BARE_IDS.some((shape) => shape.test(key));
 }
 
 /** True for an id in base64 or of nanoid, which may have dashes anywhere. */

@@ -12,7 +12,7 @@ export const KEY = { id: 'a' };
 /** A table with a schema, on a stage that has the item `a` if its attributes are given. */
 export function withSchema(schema: StandardSchema, attributes?: object, library = asItIs) {
   const stage = new TransactionStage(library);
-  if (attributes) stage.write(encodeItem({ ...KEY, ...attributes, _v: 'first' }));
+  if (attributes) stage.write(encodeItem({ ...KEY, ...attributes, _v: 'an older version' }));
   const shop = stage.client();
   const tableOf = (other: StandardSchema) =>
     library.typedTable('items', { schema: other as StandardSchema<Loose> }).keyedBy('id');

@@ -98,7 +98,7 @@ export class Lists {
       : {
           ...stamped,
           update: `${append}, #v = :v`,
-          values: { ...values, ':v': { S: random.id() } },
+          values: { ...values, ':v': { S: random.id().slice(0, 16) } },
         };
   }
 

@@ -9,6 +9,7 @@ import { Albums } from './albums.ts';
 import { Bills } from './bills.ts';
 import { Carts } from './carts.ts';
 import type { Delays } from './faults.ts';
+import { Links } from './links.ts';
 import { Lists, type ListsOptions } from './lists.ts';
 import { Orders } from './orders.ts';
 import type { Client } from './process.ts';
@@ -49,6 +50,7 @@ export class Scenario {
   readonly #carts: Carts;
   readonly #rooms: Rooms;
   readonly #bills: Bills;
+  readonly #links: Links;
   readonly #steps = new Map<object, number>();
   #restsUntilMs = 0;
 
@@ -58,6 +60,7 @@ export class Scenario {
     this.#carts = new Carts(options.engine);
     this.#rooms = new Rooms(options.engine);
     this.#bills = new Bills(options.engine);
+    this.#links = new Links(options.engine);
   }
 
   open(client: Client): Promise<void> {
@@ -78,6 +81,7 @@ export class Scenario {
       this.#carts,
       this.#rooms,
       this.#bills,
+      this.#links,
     ];
     const work = client.random.pick(works);
     this.#steps.set(work, (this.#steps.get(work) ?? 0) + 1);
@@ -110,6 +114,7 @@ export class Scenario {
       carts: this.#carts,
       rooms: this.#rooms,
       bills: this.#bills,
+      links: this.#links,
     };
     const results: CheckResult[] = [];
     for (const [name, work] of Object.entries(works)) {

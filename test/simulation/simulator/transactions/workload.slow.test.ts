@@ -20,6 +20,7 @@ const FOUND: readonly (readonly [bug: MutantName, violation: RegExp])[] = [
   ['absent-attributes-not-compared', /^carts: violation: .* although it was paid/],
   ['stamp-accepts-a-written-version', /^rooms: violation: .* booked twice/],
   ['copy-is-not-stamped', /^bills: violation: .* although it was paid/],
+  ['sum-hides-absent-attribute', /^links: violation: .* used twice/],
   ['transaction-erases-fence', /^albums: violation: \d+ wrote the album after/],
   ['batch-has-one-marker', /^sales: violation: .* announced twice/],
   ['batch-keeps-writes-of-an-error', /^sales: violation: .* missing or declined/],

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isBareId, lacksId } from '../../../../lib/core/util/key-shapes.ts';
+import { hasUndefinedId, isBareId, lacksId } from '../../../../lib/core/util/key-shapes.ts';
 
 const UUID = '0f8fad5b-d9cb-469f-a165-70867728950e';
 const ULID = '01ARZ3NDEKTSV4RRFFQ69G5FAV';
@@ -50,7 +50,20 @@ test.each([
   'cart/NaN/V1StGXR8_Z5jdHi6B-myT',
   'upload/[object Object].png/d41d8cd98f00b204e9800998ecf8427e',
 ])('%s has its id', (key) => {
-  expect(lacksId(key)).toBe(false);
+  expect([lacksId(key), hasUndefinedId(key)]).toEqual([false, false]);
+});
+
+test.each<[string, boolean]>([
+  ['sell/undefined', true],
+  ['sell/NaN', true],
+  ['sell/[object Promise]', true],
+  ['sell/undefined/null', true],
+  ['undefined/', true],
+  ['report/null', false],
+  ['photos/', false],
+  [`cart/undefined/${UUID}/null`, false],
+])('%s has an undefined id: %s', (key, expected) => {
+  expect(hasUndefinedId(key)).toBe(expected);
 });
 
 test.each([

@@ -358,7 +358,7 @@ describe.each<[string, (shop: Transactions) => Promise<unknown>]>([
 
   test.each(['read', 'nothing'] as const)('a role that may %s is told so', async (access) => {
     const stage = new TransactionStage();
-    stage.write({ ...ITEM, _v: { S: 'written earlier' } });
+    stage.write({ ...ITEM, _v: { S: 'an older version' } });
     const ending = await stage.run(endingOf(debit(stage.client(roleThatMay(access)))));
     expect([ending, stage.storedValue('a')]).toEqual(['access-denied', '100']);
   });

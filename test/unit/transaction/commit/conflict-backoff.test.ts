@@ -112,8 +112,11 @@ async function conflictWith(prepareHelper: (shop: Transactions) => () => Promise
 }
 
 test.each<[string, Parameters<typeof conflictWith>[0]]>([
-  ['transact', (shop) => () => shop.transact(debit, { key: 'fee/1' })],
-  ['transactAllSettled', (shop) => () => shop.transactAllSettled(['a'], debit, { key: String })],
+  ['transact', (shop) => () => shop.transact(debit, { key: 'fee/1', independent: true })],
+  [
+    'transactAllSettled',
+    (shop) => () => shop.transactAllSettled(['a'], debit, { key: String, independent: true }),
+  ],
 ])('a conflict with a nested %s advises `tx`, and no more attempts', async (_, helper) => {
   const message = await conflictWith(helper);
   expect(message).toContain('pass `tx` on');

@@ -116,7 +116,7 @@ guarantee(
     const stage = new TransactionStage(library);
     const ids = [...'abcdefgh'];
     for (const id of ids)
-      stage.write(encodeItem({ id, text: 'x'.repeat(300_000), value: 0, _v: 'written earlier' }));
+      stage.write(encodeItem({ id, text: 'x'.repeat(300_000), value: 0, _v: 'an older version' }));
     let comparedTexts = 0;
     const shop = stage.client((call, serve) => {
       const compared = statementsOf(call).flatMap(({ values = {} }) => Object.values(values));
@@ -241,15 +241,15 @@ test('a fence drops a copied version, and leaves one that the caller maintains',
   expect(hold.fence(own).UpdateExpression).not.toContain('REMOVE');
 });
 
-test('a fenced update is refused rather than erase a number in `_v`', async () => {
+test.each([3, '1.2.0'])('a fenced update is refused rather than erase %j in `_v`', async (_v) => {
   const stage = await given(new TransactionStage());
   const [, hold] = await twoHolders(stage);
   expect(await addTen(stage, 'value', hold)).toBe('applied');
-  stage.write(encodeItem({ ...key, _v: 3 }));
+  stage.write(encodeItem({ ...key, _v }));
   expect(await addTen(stage, 'value', hold)).toBe('refused');
-  expect(decodeItem(storedIn(stage) ?? {})).toEqual({ ...key, _v: 3 });
+  expect(decodeItem(storedIn(stage) ?? {})).toEqual({ ...key, _v });
   const forDocuments = hold.fence({ TableName: 'items', Key: key, UpdateExpression: 'SET a = b' });
-  expect(Object.values(forDocuments.ExpressionAttributeValues)).toEqual(['S', hold.token]);
+  expect(Object.values(forDocuments.ExpressionAttributeValues)).toEqual(['S', 16, 36, hold.token]);
 });
 
 test('a fence leaves `_v` alone in a table that transactions do not use', async () => {

@@ -16,7 +16,19 @@ describe('a key that lacks its id', () => {
     return (await refund('bob')) === 'key-ambiguous';
   });
 
-  test('can be looked up, and is kept by a call with a fingerprint', async () => {
+  guarantee(
+    'is not replayed for the same fingerprint either',
+    { without: 'fingerprint-replaces-the-id' },
+    async (library) => {
+      const { shop, end } = open(library);
+      const sell = () => end(shop.transact(increment, { key, fingerprint: 'tea' }));
+      expect(await sell()).toMatchObject({ isReplay: false });
+      return (await sell()) === 'key-ambiguous';
+    },
+  );
+
+  test('can be looked up, and is kept by a call with a fingerprint if it ends in null', async () => {
+    const key = 'report/null';
     const { stage, shop, end } = open();
     await end(shop.transact(increment, { key }));
     await expect(stage.run(shop.transact(increment, { key }))).rejects.toThrow('`fingerprint`');
@@ -25,12 +37,17 @@ describe('a key that lacks its id', () => {
     expect(await end(shop.transact(increment, { key, fingerprint: 'ada' }))).toMatchObject(replay);
   });
 
-  test('fails all inputs of a group commit but the first', async () => {
-    const { shop, end } = open();
-    const refused = { reason: { code: 'key-ambiguous' } };
-    const results = await end(shop.transactAllSettled([1, 2, 3], increment, { key: () => key }));
-    expect(results).toMatchObject([{ value: { value: 2 } }, refused, refused]);
-  });
+  test.each([{}, { fingerprint: () => 'tea' }])(
+    'fails all inputs of a group commit but the first, with %o',
+    async (options) => {
+      const { shop, end } = open();
+      const refused = { reason: { code: 'key-ambiguous' } };
+      const results = await end(
+        shop.transactAllSettled([1, 2, 3], increment, { key: () => key, ...options }),
+      );
+      expect(results).toMatchObject([{ value: { value: 2 } }, refused, refused]);
+    },
+  );
 });
 
 describe('a key in two Lambda functions', () => {

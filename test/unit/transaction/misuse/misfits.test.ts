@@ -36,10 +36,25 @@ describe.each(WAYS)("the user's own _v in an item %s", (_, way) => {
     ExpressionAttributeValues: { ':a': 4 },
   });
 
+  const count = way((tx) => tx.update('items', key, { add: { value: 1 } }));
+
   guarantee('survives an update', { without: 'own-version-erased' }, async (library) => {
     const { end, stored } = setUp({ _v: 3 }, library);
-    await end(way((tx) => tx.update('items', key, { add: { value: 1 } })));
+    await end(count);
     return JSON.stringify(stored()?._v) === '{"N":"3"}';
+  });
+
+  test.each([
+    ['1.2.0', 'invalid-argument'],
+    ['', 'invalid-argument'],
+    ['2026-01-01T10:00:00Z', 'invalid-argument'],
+    ['0123456789abcdef', 'committed'],
+    ['q83v+rze/RI0VniQ', 'committed'],
+    ['0f8fad5b-d9cb-469f-a165-70867728950e', 'committed'],
+  ])('with the text %j: %s', async (_v, ending) => {
+    const bodies = [count, way((tx) => tx.put('items', key))];
+    for (const body of bodies) expect(await setUp({ _v }).end(body)).toBe(ending);
+    expect(await setUp({}).end(way((tx) => tx.put('items', { ...key, _v })))).toBe(ending);
   });
 
   test.each<[string, string, Body]>([

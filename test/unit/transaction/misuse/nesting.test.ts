@@ -1,7 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import { sleep } from '../../../../lib/core/util/clock.ts';
-import { type Transaction, typedTable } from '../../../../lib/transaction/index.ts';
+import {
+  type Transaction,
+  type Transactions,
+  typedTable,
+} from '../../../../lib/transaction/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { endingOf, interrupted } from '../../../support/features/transactions.ts';
 import { increment, key, open } from '../shop.ts';
@@ -10,6 +14,7 @@ type Body = (tx: Transaction) => unknown;
 
 const takeFee: Body = (tx) =>
   tx.update('items', { id: 'fees' }, { add: { value: 3 }, mustExist: false });
+const INDEPENDENT = { key: 'fee/1', independent: true };
 
 describe('a transaction inside a callback', () => {
   guarantee(
@@ -36,6 +41,44 @@ describe('a transaction inside a callback', () => {
       };
     },
   );
+
+  describe.each<[string, (shop: Transactions) => Promise<unknown>]>([
+    ['with a key', (shop) => shop.transact(takeFee, { key: 'fee/1' })],
+    ['in a group commit', (shop) => shop.transactAllSettled([1], takeFee, { key: String })],
+  ])('%s', (_, helper) => {
+    guarantee(
+      'commits nothing if the callback awaits it, and names the option',
+      { without: 'key-exempts-nested-transaction' },
+      async (library) => {
+        const { stage, shop } = open(library);
+        const ending = await stage.run(shop.transact(() => helper(shop)).then(() => '', String));
+        await stage.advance(5_000);
+        if (stage.storedValue('fees') !== undefined) return false;
+        return ending.includes('`independent: true`');
+      },
+    );
+
+    test('commits afterward if the callback does not await it', async () => {
+      const { stage, shop, end } = open();
+      const started: Promise<unknown>[] = [];
+      await end(shop.transact(() => started.push(helper(shop))).then(() => Promise.all(started)));
+      expect(stage.storedValue('fees')).toBe('3');
+    });
+
+    test('commits at once through another instance', async () => {
+      const { stage, shop, end } = open();
+      await end(shop.transact(() => helper(stage.client())));
+      expect(stage.storedValue('fees')).toBe('3');
+    });
+  });
+
+  test.each([
+    [{ independent: true }, 'key'],
+    [{ key: 'fee/1', independent: 'no' }, 'independent'],
+  ])('is refused with %j', async (options, argument) => {
+    const call = open().shop.transact(takeFee, options as never);
+    await expect(call).rejects.toMatchObject({ code: 'invalid-argument', argument });
+  });
 
   test('is refused after a second, also inside the predicate of a check', async () => {
     const { stage, shop, end } = open();
@@ -94,8 +137,12 @@ describe('a transaction inside a callback', () => {
     expect(await end(shop.transact(checkout))).toMatchObject({ value: 'too late' });
   });
 
-  test.each<[string, (shop: ReturnType<typeof open>['shop']) => Body]>([
-    ['with a key', (shop) => () => shop.transact(takeFee, { key: 'fee/1' })],
+  test.each<[string, (shop: Transactions) => Body]>([
+    ['that is independent', (shop) => () => shop.transact(takeFee, INDEPENDENT)],
+    [
+      'in an independent group commit',
+      (shop) => () => shop.transactAllSettled([1], takeFee, { key: String, independent: true }),
+    ],
     ['in onCommit', (shop) => (tx) => tx.onCommit(() => shop.transact(takeFee))],
   ])('%s does not wait', async (_, bodyOf) => {
     const { stage, shop, end } = open();

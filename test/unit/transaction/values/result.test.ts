@@ -63,6 +63,23 @@ describe('the result under a key', () => {
     }
   });
 
+  test.each([409_550, 1_000_000])('is named if its %i bytes are too many', async (length) => {
+    const stage = new TransactionStage();
+    const shop = stage.client();
+    const body = (tx: Transaction) => {
+      tx.put('items', key);
+      return 'x'.repeat(length);
+    };
+    const reason = {
+      code: 'transaction-too-large',
+      message: expect.stringContaining("the callback's result"),
+    };
+    await expect(stage.run(shop.transact(body, { key: 'k' }))).rejects.toMatchObject(reason);
+    const group = shop.transactAllSettled([1], body, { key: String });
+    expect(await stage.run(group)).toMatchObject([{ reason }]);
+    expect(stage.tables.itemsOf('items')).toEqual([]);
+  });
+
   test('is refused before the commit if it would lose data', async () => {
     const shop = new TransactionStage().client();
     const body = (tx: Transaction) => {

@@ -25,7 +25,7 @@ test('a result and the record of a failure last 30 days', async () => {
 describe('a key that looks as if its id were missing', () => {
   const KEY = 'refund/undefined';
 
-  test.each<object>([{}, { ignoreResult: true }])(
+  test.each<object>([{}, { ignoreResult: true }, { fingerprint: 7 }])(
     'is not replayed with %j, until it is forgotten',
     async (options) => {
       const stage = new Stage();
@@ -41,11 +41,12 @@ describe('a key that looks as if its id were missing', () => {
     },
   );
 
-  test('is replayed for a call with a fingerprint', async () => {
+  test('is replayed for a call with a fingerprint if it ends in null', async () => {
+    const key = 'report/null';
     const stage = new Stage();
     const { holdfast } = stage.process('web');
-    await stage.run(once(holdfast, KEY, () => 'first'));
-    expect(await stage.run(once(holdfast, KEY, () => 'second', { fingerprint: 7 }))).toBe('first');
+    await stage.run(once(holdfast, key, () => 'first'));
+    expect(await stage.run(once(holdfast, key, () => 'second', { fingerprint: 7 }))).toBe('first');
   });
 });
 

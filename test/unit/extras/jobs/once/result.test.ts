@@ -1,4 +1,4 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { once } from '../../../../../lib/api/once.ts';
 import { loadLibrary } from '../../../../mutation/load.ts';
 import { KEY, Payments } from './payments.ts';
@@ -18,6 +18,20 @@ class Money {
     return this.#cents;
   }
 }
+
+test('a typed array is refused by its name, before its elements are copied', async () => {
+  const it = new Payments(today);
+  const samples = new Float32Array(5_000_000);
+  // A copy would take gigabytes, and read this field after all elements.
+  const read = vi.fn();
+  Object.defineProperty(samples, 'rate', { get: read, enumerable: true });
+  const call = once(it.process('a').holdfast, KEY, () => ({ samples }));
+  await expect(it.run(call)).rejects.toMatchObject({
+    code: 'result-not-stored',
+    message: expect.stringMatching(/result\.samples: .*Float32Array/),
+  });
+  expect(read).not.toHaveBeenCalled();
+});
 
 describe('the result of once', () => {
   test('keeps the types that JSON lacks, in one stored form', async () => {
