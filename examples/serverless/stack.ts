@@ -4,7 +4,7 @@ import { Runtime } from 'aws-cdk-lib/aws-lambda';
 import { SqsEventSource } from 'aws-cdk-lib/aws-lambda-event-sources';
 import { NodejsFunction } from 'aws-cdk-lib/aws-lambda-nodejs';
 import { DeduplicationScope, FifoThroughputLimit, Queue } from 'aws-cdk-lib/aws-sqs';
-import { Holdfast } from 'holdfast/infra';
+import { type ConnectOptions, Holdfast } from 'holdfast/infra';
 
 const stack = new Stack(new App(), 'Shop');
 // Lets `cdk destroy` delete the data. Remove it for production.
@@ -18,7 +18,7 @@ const queue = new Queue(stack, 'Placed', {
 const parts = { fanOut: true };
 const coordination = new Holdfast(stack, 'Coordination', { ...parts, ...temporary });
 
-function createFunction(name: string): NodejsFunction {
+function createFunction(name: string, options: ConnectOptions = {}): NodejsFunction {
   const fn = new NodejsFunction(stack, name, {
     entry: `src/${name}.ts`,
     runtime: Runtime.NODEJS_26_X,
@@ -27,14 +27,14 @@ function createFunction(name: string): NodejsFunction {
     environment: { DATA_TABLE: table.tableName, QUEUE_URL: queue.queueUrl },
   });
   table.grantReadWriteData(fn);
-  coordination.connect(fn);
+  coordination.connect(fn, options);
   return fn;
 }
 
 const orders = createFunction('orders');
 queue.grantSendMessages(orders);
 const source = new SqsEventSource(queue, { reportBatchItemFailures: true });
-createFunction('worker').addEventSource(source);
+createFunction('worker', { reportingQueues: [queue] }).addEventSource(source);
 coordination.subscribe(createFunction('changes'), {
   names: ['settings', 'printers'],
   namespaces: ['default'],
@@ -57,7 +57,7 @@ const bookings = createFunction('bookings');
 bookings.addEnvironment('BOOKINGS_QUEUE_URL', requested.queueUrl);
 requested.grantSendMessages(bookings);
 const batches = new SqsEventSource(requested, { batchSize: 10, reportBatchItemFailures: true });
-createFunction('seller').addEventSource(batches);
+createFunction('seller', { reportingQueues: [requested] }).addEventSource(batches);
 
 new CfnOutput(stack, 'Url', { value: orders.addFunctionUrl().url });
 new CfnOutput(stack, 'HoldfastTable', { value: coordination.table.tableName });

@@ -2,16 +2,16 @@ import { InvocationError } from '../../lib/testing/index.ts';
 import { promise } from './promise.ts';
 
 interface Batch {
-  readonly Records: readonly { readonly messageId: string }[];
+  readonly pages: readonly string[];
 }
 
-type Handler = (event: Batch, context: never) => Promise<{ batchItemFailures: readonly unknown[] }>;
+type Handler = (event: Batch, context: never) => Promise<Batch>;
 
 const isTimeout = (error: unknown) =>
   error instanceof InvocationError && error.reason === 'timed-out';
 
 promise<Handler>(
-  'a handler that checks its remaining time reports its undone records before the timeout',
+  'a handler that checks its remaining time reports its undone pages before the timeout',
   {
     names: ['handler', 'RESERVE_MS'],
     controls: [
@@ -20,7 +20,7 @@ promise<Handler>(
         replace: '',
         violation: 'timed out',
       },
-      { find: 'undone.map(', replace: 'undone.slice(1).map(', violation: 'record lost' },
+      { find: 'pages: undone', replace: 'pages: undone.slice(1)', violation: 'page lost' },
     ],
   },
   async (world, recipe) => {
@@ -35,13 +35,13 @@ promise<Handler>(
       const handler = recipe({ holdfast }, { 'node:timers/promises': { setTimeout } });
       return async (event: Batch, context: never) => {
         steps = 0;
-        const { batchItemFailures } = await handler(event, context);
-        world.check(steps + batchItemFailures.length === event.Records.length, 'record lost');
+        const { pages } = await handler(event, context);
+        world.check(steps + pages.length === event.pages.length, 'page lost');
       };
     });
-    const Records = Array.from({ length: 20 }, (_, index) => ({ messageId: `${index}` }));
+    const pages = Array.from({ length: 20 }, (_, index) => `${index}`);
     const send = () =>
-      invoke({ Records }).catch((error: unknown) => {
+      invoke({ pages }).catch((error: unknown) => {
         if (!isTimeout(error)) throw error;
         world.check(false, 'timed out');
       });
@@ -74,8 +74,8 @@ promise<Handler>(
       },
       { timeoutMs: 12_000 },
     );
-    const Records = ['a', 'b', 'c'].map((messageId) => ({ messageId }));
-    const error = await indexer.invoke({ Records }).catch((thrown: unknown) => thrown);
+    const pages = ['a', 'b', 'c'];
+    const error = await indexer.invoke({ pages }).catch((thrown: unknown) => thrown);
     world.check(!isTimeout(error), 'timed out');
     world.check(steps === 3, 'a healthy step fails');
   },

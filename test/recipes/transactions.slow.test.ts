@@ -3,7 +3,6 @@ import { config } from '../../lib/config/index.ts';
 import { decodeItem } from '../../lib/core/table/codec.ts';
 import { VirtualTable } from '../../lib/testing/index.ts';
 import { transactions } from '../../lib/transaction/index.ts';
-import { findBlock } from './blocks.ts';
 import { type Edit, findRecipe, type Recipe } from './load.ts';
 import { promise } from './promise.ts';
 import type { World } from './world.ts';
@@ -231,25 +230,3 @@ promise<Promise<{ results: PromiseSettledResult<unknown>[] }>>(
     world.check(results[0]?.status === 'rejected', 'reused id accepted');
   },
 );
-
-test('a group commit reports the messages that have failed, and no others', async () => {
-  const path = 'docs/features/transactions.md';
-  const failuresOf = async (edit?: Edit) => {
-    const table = new VirtualTable({ tables });
-    const shop = transactions(table.process('seller').holdfast, { tables });
-    await table.clock.run(shop.transact((tx) => tx.put('stock', { sku: 'tea', left: 2 })));
-    const records = ['tea', 'jam', 'tea', 'tea'].map((sku, index) => ({
-      messageId: `m${index}`,
-      orderId: `o${index}`,
-      sku,
-    }));
-    const sell = findBlock<{ results: unknown }>({ path, has: 'shop.transactAllSettled(' });
-    const { results } = await table.clock.run(sell({ shop, records, console: { log() {} } }));
-    return findBlock({ path, has: 'const batchItemFailures' }, edit)({ records, results });
-  };
-  expect(await failuresOf()).toEqual({
-    batchItemFailures: [{ itemIdentifier: 'm1' }, { itemIdentifier: 'm3' }],
-  });
-  const unread = { find: "results[index]?.status === 'rejected'", replace: '!results[index]' };
-  expect(await failuresOf(unread)).toEqual({ batchItemFailures: [] });
-});

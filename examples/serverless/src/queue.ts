@@ -2,11 +2,12 @@ import { SQS } from '@aws-sdk/client-sqs';
 import * as v from 'valibot';
 import { Count } from './schemas.ts';
 
-export type Order = { number: number; customer: string; seats: number };
+export const Order = v.object({ number: Count, customer: v.string(), seats: Count });
+export type Order = v.InferOutput<typeof Order>;
 
 /** The API queues nothing that the seller can't decide, because it would stop the whole show. */
 export const Booking = v.object({
-  // Holdfast must accept it as the key of a transaction.
+  // DynamoDB must accept it as the key of an item.
   id: v.pipe(v.string(), v.nonEmpty(), v.maxBytes(1_024)),
   // SQS must accept it as a message group.
   show: v.pipe(v.string(), v.regex(/^[\w-]{1,100}$/)),

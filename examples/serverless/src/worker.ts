@@ -1,34 +1,19 @@
-import type { SQSBatchItemFailure, SQSEvent } from 'aws-lambda';
-import type { Hold } from 'holdfast';
-import type { Order } from './queue.ts';
-import { documents, holdfast, TableName, timeLimit } from './shop.ts';
+import { consumeInTransaction } from 'holdfast/sqs';
+import { type Transaction, transactions } from 'holdfast/transaction';
+import { Order } from './queue.ts';
+import { holdfast, TableName } from './shop.ts';
 
-/** Adds orders to their customers' invoices. SQS delivers only the failed ones again. */
-export const handler = holdfast.handler(async ({ Records }: SQSEvent) => {
-  const batchItemFailures: SQSBatchItemFailure[] = [];
-  for (const { body, messageId } of Records) {
-    try {
-      const order: Order = JSON.parse(body);
-      const id = `invoice/${order.customer}`;
-      await holdfast.lock(id).using((hold) => bill(hold, id, order), { timeoutMs: 2_000 });
-    } catch (error) {
-      console.error(`message ${messageId} failed: ${error}`);
-      batchItemFailures.push({ itemIdentifier: messageId });
-    }
-  }
-  return { batchItemFailures };
-});
+type Invoice = { entries: Record<number, number> };
 
-async function bill(hold: Hold, id: string, order: Order): Promise<void> {
-  const update = (UpdateExpression: string, entries: object) => {
-    const input = { TableName, Key: { id }, ExpressionAttributeValues: { ':entries': entries } };
-    return documents.update(
-      hold.fence({ ...input, UpdateExpression, ReturnValues: 'ALL_NEW' as const }),
-      timeLimit(),
-    );
-  };
-  // Reads by a fenced write, so that no earlier holder can change the invoice from here on.
-  const { Attributes } = await update('SET entries = if_not_exists(entries, :entries)', {});
-  // By order number, because a repeated request or SQS can deliver an order twice.
-  await update('SET entries = :entries', { ...Attributes?.entries, [order.number]: order.seats });
+const shop = transactions(holdfast, { tables: { [TableName]: ['id'] } });
+
+/** Adds each order to its customer's invoice once, however often the API or SQS repeats it. */
+export const handler = holdfast.handler(
+  consumeInTransaction(shop, 'bill', bill, { schema: Order, id: (order) => order.number }),
+);
+
+async function bill(tx: Transaction, { number, customer, seats }: Order): Promise<void> {
+  const id = `invoice/${customer}`;
+  const invoice = await tx.get<Invoice>(TableName, { id });
+  tx.put(TableName, { ...invoice, id, entries: { ...invoice?.entries, [number]: seats } });
 }

@@ -73,25 +73,6 @@ describeProgram<number>(stack, 'the HTTP handler that sells in a transaction', {
   ],
 });
 
-describeProgram(stack, 'the SQS handler that ships each parcel once', {
-  source: readDeclarations({ path, has: 'const ship' }, { ship: APPLY_ONCE }),
-  services: { applyOnce },
-  events: [
-    {
-      Records: [1, 2].map((id) => ({
-        eventSource: 'aws:sqs',
-        messageId: `m${id}`,
-        body: JSON.stringify({ id }),
-      })),
-    },
-  ],
-  setup: () => effects.clear(),
-  check(responses) {
-    expect(Object.fromEntries(effects)).toEqual({ 'ship/1': { id: 1 }, 'ship/2': { id: 2 } });
-    expect(responses).toEqual([{ batchItemFailures: [] }]);
-  },
-});
-
 /** An order whose provider has no idempotency keys. A refund removes its charges. */
 let order: { charges: { id: string; cents: number }[]; paidBy?: string } = { charges: [] };
 const payments = {

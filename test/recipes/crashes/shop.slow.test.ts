@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
 import { config } from '../../../lib/config/index.ts';
+import { sqsEvent } from '../../../lib/local/index.ts';
 import { describeProgram } from './program.ts';
 import { startTables } from './tables.ts';
 
@@ -14,19 +15,9 @@ const readFunction = (name: string) => ({
 });
 const publish = () => config(stack.holdfast, 'settings').publish({ ordersPerHour: 5, seats: 50 });
 
-function batchOf(...bodies: readonly object[]): object {
-  return {
-    Records: bodies.map((body, index) => ({
-      eventSource: 'aws:sqs',
-      messageId: `m${index}`,
-      body: JSON.stringify(body),
-    })),
-  };
-}
-
 describeProgram(stack, "the shop's worker, which bills each order once", {
   ...readFunction('worker'),
-  events: [1, 2].map((number) => batchOf({ number, customer: 'ada', seats: number + 2 })),
+  events: [1, 2].map((number) => sqsEvent([{ number, customer: 'ada', seats: number + 2 }])),
   async check() {
     expect(
       (await scan('data')).map(({ entries }) => entries),
@@ -36,17 +27,10 @@ describeProgram(stack, "the shop's worker, which bills each order once", {
   survivesLateWrites: true,
   controls: [
     {
-      title: 'if it swallows an error',
-      find: 'batchItemFailures.push({ itemIdentifier: messageId });',
+      title: 'if it forgets the earlier entries',
+      find: '...invoice?.entries,',
       replace: '',
-      fault: 'error',
-      violation: 'both orders',
-    },
-    {
-      title: 'without its fence',
-      find: 'hold.fence(',
-      replace: '(',
-      fault: 'late-write data UpdateItem #2',
+      fault: 'none',
       violation: 'both orders',
     },
   ],
@@ -91,7 +75,15 @@ describeProgram(stack, "the shop's API, which queues one booking for a request",
 
 describeProgram(stack, "the shop's seller, which decides each booking once", {
   ...readFunction('seller'),
-  events: [batchOf({ id: 'ada', show: 'gala', seats: 2 }, { id: 'bob', show: 'gala', seats: 4 })],
+  events: [
+    sqsEvent(
+      [
+        { id: 'ada', show: 'gala', seats: 2 },
+        { id: 'bob', show: 'gala', seats: 4 },
+      ],
+      { group: 'gala' },
+    ),
+  ],
   setup: () => put('data', { id: 'show/gala', left: 5 }),
   async check(responses) {
     expect(responses).toEqual([{ batchItemFailures: [] }]);

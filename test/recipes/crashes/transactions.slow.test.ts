@@ -67,26 +67,19 @@ describeProgram(stack, 'the count without a key, which adds once for each call',
   },
 });
 
-describeProgram(stack, 'the group commit that sells once for each message', {
+describeProgram(stack, 'the group commit that sells once for each input', {
   source: `${SHOP}
-    export const handler = holdfast.handler(async ({ Records }) => {
-      ${readDeclarations({ path, has: 'shop.transactAllSettled(' }, { records: 'Records.map(({ messageId, body }) => ({ messageId, ...JSON.parse(body) }))' })}
-      ${readBlock({ path, has: 'const batchItemFailures' })}
-      return { batchItemFailures };
+    export const handler = holdfast.handler(async ({ orders }) => {
+      ${readDeclarations({ path, has: 'shop.transactAllSettled(' }, { records: 'orders' })}
+      return results.map(({ status }) => status);
     });`,
   events: [
-    {
-      Records: ['tea', 'coffee', 'tea'].map((sku, index) => ({
-        eventSource: 'aws:sqs',
-        messageId: `m${index}`,
-        body: JSON.stringify({ orderId: `o${index}`, sku }),
-      })),
-    },
+    { orders: ['tea', 'coffee', 'tea'].map((sku, index) => ({ orderId: `o${index}`, sku })) },
   ],
   setup: stockTea,
   async check(responses) {
     expect(await scan('stock')).toMatchObject([{ left: 3 }]);
-    expect(responses).toEqual([{ batchItemFailures: [{ itemIdentifier: 'm1' }] }]);
+    expect(responses).toEqual([['fulfilled', 'rejected', 'fulfilled']]);
   },
 });
 

@@ -69,7 +69,8 @@ const event = {
     http: { method: 'POST', sourceIp: 'client' },
     authorizer: { jwt: { claims: { sub: 'ada' } }, iam: { userId: 'ada' } },
   },
-  Records: [{ messageId: '1', body: '{}' }],
+  Records: [{ messageId: '1', body: '{"id":"7","sku":"tea","address":"Elm Street"}' }],
+  pages: ['index.html'],
 };
 const context = { getRemainingTimeInMillis: () => 10_000 };
 

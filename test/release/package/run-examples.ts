@@ -59,6 +59,8 @@ export async function compileExamples(
 const TABLES: Readonly<Record<string, readonly [name: string, type: 'S' | 'N']>> = {
   albums: ['id', 'S'],
   products: ['sku', 'S'],
+  purchases: ['id', 'S'],
+  shipments: ['id', 'S'],
   stock: ['sku', 'S'],
   orders: ['number', 'N'],
 };

@@ -171,6 +171,7 @@ export class DeployedStack implements AsyncDisposable {
         messageId: MessageId,
         body: Body,
         attributes: Attributes,
+        eventSourceARN: EventSourceArn,
       }));
       const response = await fn.invoke<SQSBatchResponse>({ Records });
       const isPartial = FunctionResponseTypes?.includes('ReportBatchItemFailures');

@@ -81,15 +81,19 @@ async function bookThreeSeats(stack: DeployedStack): Promise<void> {
   }
   const sqs = new SQS(stack.gateway.clientConfig());
   const QueueUrl = stack.nameOf('SQS::Queue', 'Requested');
-  await sqs.sendMessage({ QueueUrl, MessageGroupId: 'gala', MessageBody: 'not a booking' });
+  await sqs.sendMessage({ QueueUrl, MessageGroupId: 'opera', MessageBody: 'not a booking' });
   await call('POST', 'joe', 1);
   await stack.until(async () => {
     for (const [userId, seats, status] of buyers) {
       const { body } = await call('GET', userId);
       assert.deepEqual(JSON.parse(body), { show: 'gala', seats, status });
     }
-    assert.equal((await call('GET', 'joe')).statusCode, 200, 'waits behind the bad message');
+    assert.equal(
+      (await call('GET', 'joe')).statusCode,
+      200,
+      'waits for the bad message of another show',
+    );
     const { Attributes } = await sqs.getQueueAttributes({ QueueUrl, AttributeNames: ['All'] });
-    assert.equal(Attributes?.ApproximateNumberOfMessagesNotVisible, '0');
+    assert.equal(Attributes?.ApproximateNumberOfMessagesNotVisible, '1', 'only the bad one stays');
   });
 }

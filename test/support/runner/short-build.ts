@@ -75,6 +75,7 @@ export const RELEASE_ONLY: readonly string[] = [
   'test/recipes/crashes/locks.slow.test.ts',
   'test/recipes/crashes/reassign-jobs.slow.test.ts',
   'test/recipes/crashes/shop.slow.test.ts',
+  'test/recipes/crashes/sqs.slow.test.ts',
   'test/recipes/crashes/stand-in-guide.slow.test.ts',
   'test/recipes/crashes/subscriber.slow.test.ts',
   'test/recipes/crashes/transactions.slow.test.ts',
