@@ -38,22 +38,24 @@ function mayReadDevice(): boolean {
 }
 
 /**
- * Fills `bytes` from the kernel's generator, or leaves them unchanged if that is out of reach.
+ * Fills `bytes` from the kernel's generator, or returns false if that is out of reach.
  * Keeps no descriptor open, because Jest loads this module again for each test file.
  */
-export function fillFromKernel(bytes: Uint8Array): void {
-  if (openSync === undefined || readSync === undefined || closeSync === undefined) return;
+export function fillFromKernel(bytes: Uint8Array): boolean {
+  if (openSync === undefined || readSync === undefined || closeSync === undefined) return false;
   // On Windows, the path would name an ordinary file.
-  if (process.platform === 'win32') return;
+  if (process.platform === 'win32') return false;
   try {
-    if (!mayReadDevice()) return;
+    if (!mayReadDevice()) return false;
     const descriptor = openSync(DEVICE, 'r');
     try {
       readSync(descriptor, bytes, 0, bytes.length, null);
+      return true;
     } finally {
       closeSync(descriptor);
     }
   } catch {
     // The device is missing, or no descriptor is free. Neither may fail a renewal or a commit.
+    return false;
   }
 }

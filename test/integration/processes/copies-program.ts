@@ -24,6 +24,12 @@ Object.assign(crypto.webcrypto, { getRandomValues: fill, randomUUID });
 Math.random = () => draw(4).readUInt32BE() / 2 ** 32;
 syncBuiltinESMExports();
 
+// The roles that print an id show whether the kernel was asked, so the timing must repeat too.
+if (role !== 'order' && !role.startsWith('lock')) {
+  Object.assign(process, { hrtime: () => [0, 0] });
+  Date.now = () => 0;
+}
+
 const load = (): Promise<Library> => import(pathToFileURL(path).href);
 
 async function connect() {
@@ -59,6 +65,11 @@ const roles: Record<string, () => Promise<unknown>> = {
     const { holdfast } = await connect();
     const { acquired } = await holdfast.lock(argument).tryAcquire({ leaseMs: 300_000 });
     return acquired ? 'held' : 'busy';
+  },
+  async 'lock-without-device'() {
+    const { openSync } = fs;
+    fs.openSync = (file, ...rest) => openSync(file === '/dev/urandom' ? '' : file, ...rest);
+    return roles.lock?.();
   },
   async order() {
     const { db } = await connect();

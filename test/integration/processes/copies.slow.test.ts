@@ -44,9 +44,9 @@ async function startCopies(bug?: MutantName) {
 }
 
 describe('processes whose node:crypto repeats', () => {
-  async function lockTwice(bug?: MutantName): Promise<string> {
+  async function lockTwice(bug?: MutantName, role = 'lock'): Promise<string> {
     const { run } = await startCopies(bug);
-    return `${await run('lock', 'it')}, ${await run('lock', 'it')}`;
+    return `${await run(role, 'it')}, ${await run(role, 'it')}`;
   }
 
   async function orderTwice(bug?: MutantName): Promise<string> {
@@ -62,6 +62,15 @@ describe('processes whose node:crypto repeats', () => {
   test('share a lock if ids ignore the kernel', async () => {
     const bug = 'ids-ignore-the-kernel';
     expectFound(bug, await lockTwice(bug), /^held, held$/);
+  });
+
+  test("do not share a lock without the kernel's generator", async () => {
+    expect(await lockTwice(undefined, 'lock-without-device')).toBe('held, busy');
+  });
+
+  test('share a lock without that generator if ids ignore the timing', async () => {
+    const bug = 'ids-ignore-the-timing';
+    expectFound(bug, await lockTwice(bug, 'lock-without-device'), /^held, held$/);
   });
 
   test('each store their transaction', async () => {

@@ -69,8 +69,15 @@ export const UTIL_MUTANTS = [
     name: 'ids-ignore-the-kernel',
     realBug: 'copies of a snapshot draw the same ids, and all hold one lock',
     file: 'lib/core/util/random.ts',
-    find: 'fillFromKernel(kernelBytes);',
+    find: 'if (!fillFromKernel(ownBytes)) mixInTiming();',
     replace: '',
+  },
+  {
+    name: 'ids-ignore-the-timing',
+    realBug: "copies of a snapshot that can't read /dev/urandom all hold one lock",
+    file: 'lib/core/util/random.ts',
+    find: ') mixInTiming();',
+    replace: ') void 0;',
   },
   {
     name: 'any-tag-names-a-generator',
