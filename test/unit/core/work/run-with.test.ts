@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { sleep } from '../../../../lib/core/util/clock.ts';
 import type { Hold, SharedHold } from '../../../../lib/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
+import { type Library, loadLibrary } from '../../../mutation/load.ts';
 import { endingOf } from '../../../support/features/transactions.ts';
 import type { Process } from '../../../support/stage/simulated-process.ts';
 import { Stage } from '../../../support/stage/stage.ts';
@@ -68,3 +69,40 @@ test('lead() tells of an error that its function throws after a loss', async () 
   await stage.run(a.holdfast.election('indexer').lead('a', work));
   expect(warnings).toEqual([expect.stringContaining('index is corrupt')]);
 });
+
+for (const conversion of ['downgrade', 'tryUpgrade']) {
+  /** Runs a callback that converts its hold, and tells whether a writer gets the lock afterwards. */
+  async function convertInside(library: Library, finish: (converted: Hold) => unknown) {
+    const stage = new Stage(library);
+    const open = (label: string) => library.readWriteLock(stage.process(label).holdfast, 'album');
+    const { read, write } = open('a');
+    const call =
+      conversion === 'downgrade'
+        ? write.using(async (hold) => finish(await hold.downgrade()))
+        : read.using(async (hold) => finish((await hold.tryUpgrade()) as Hold));
+    const error = await stage.run(call.then(() => undefined, String));
+    return { error, isFree: (await stage.run(open('b').write.tryAcquire())).acquired };
+  }
+
+  guarantee(
+    `using() releases a hold from ${conversion}() that its callback has left open, and throws`,
+    { without: { 'converted-hold-stays-taken': 'isFree' } },
+    async (library) => {
+      const { error = '', isFree } = await convertInside(library, () => ({ done: true }));
+      return { isFree, tellsCaller: /neither released nor returned.*await using/.test(error) };
+    },
+  );
+
+  const withCycle = (hold: Hold) => {
+    const parts: unknown[] = [];
+    parts.push(parts, { hold });
+    return { parts };
+  };
+  test.each<[string, (converted: Hold) => unknown, boolean]>([
+    ['released', (hold) => hold.release(), true],
+    ['returned', (hold) => hold, false],
+    ['returned inside its result', withCycle, false],
+  ])(`using() accepts a hold from ${conversion}() that is %s`, async (_, finish, isFree) => {
+    expect(await convertInside(await loadLibrary(), finish)).toEqual({ error: undefined, isFree });
+  });
+}
