@@ -152,3 +152,42 @@ test('a background reader that has passed a writer gets the read lock for its ow
   const { running } = await stage.run(start);
   expect(await stage.run(Promise.all([running, writing]))).toEqual(['read', 'written']);
 });
+
+for (const [servers, requests] of [
+  [2, 50],
+  [16, 5],
+] as const) {
+  guarantee(
+    `nested reads that find ${servers} servers' readers in all places end, and name reentrant`,
+    { without: { 'readers-of-two-processes-deadlock': 'endsAll' } },
+    async (library) => {
+      const { stage, b, wait } = openStage(library);
+      const ends: string[] = [];
+      for (let server = 0; server < servers; server += 1) {
+        const { read } = library.readWriteLock(stage.process(`web-${server}`).holdfast, 'album');
+        const helper = () => read.using(() => 'read');
+        for (let request = 0; request < requests; request += 1) {
+          const reading = read.using(() => wait(5_000).then(helper));
+          void reading.catch(String).then((end) => ends.push(end));
+        }
+      }
+      await stage.advance(20_000);
+      let hasWritten = false;
+      void b.write.using(() => (hasWritten = true));
+      await stage.advance(100_000);
+      return {
+        endsAll: ends.length === servers * requests,
+        namesRemedy: ends.every((end) => end === 'read' || end.includes("'reentrant'")),
+        hasWritten,
+      };
+    },
+  );
+}
+
+test('a nested read waits for a place that other readers free within seconds', async () => {
+  const { stage, a, b, wait } = openStage(await loadLibrary());
+  const helper = () => a.read.using(() => 'read');
+  const reading = a.read.using(() => wait(3_000).then(helper));
+  for (let reader = 0; reader < 63; reader += 1) void b.read.using(() => wait(9_000));
+  expect(await stage.run(reading)).toBe('read');
+});
