@@ -19,6 +19,10 @@ const WAYS = {
     const hold = await holdfast.lock('it').acquire();
     await work().finally(() => hold.release());
   },
+  'await using': async (holdfast: Holdfast, work: () => Promise<void>) => {
+    await using _hold = await holdfast.lock('it').acquire();
+    await work();
+  },
   'acquire within using': (holdfast: Holdfast, work: () => Promise<void>) =>
     holdfast.lock('outer').using(() => WAYS.acquire(holdfast, work)),
 };
@@ -26,6 +30,7 @@ const WAYS = {
 for (const [way, workMs, bug] of [
   ['using', 8_000, 'exit-releases-under-work'],
   ['acquire', 900, 'throw-releases-at-once'],
+  ['await using', 8_000, 'exit-releases-under-a-block'],
   ['acquire within using', 8_000, 'exit-releases-under-work'],
 ] as const) {
   guarantee(
@@ -56,7 +61,7 @@ for (const [way, workMs, bug] of [
   );
 }
 
-for (const way of ['using', 'acquire'] as const) {
+for (const way of ['using', 'acquire', 'await using'] as const) {
   guarantee(
     `a timeout leaves a hold from ${way} to its lease`,
     { without: { 'deadline-releases-under-work': 'waitsForLease' } },
@@ -175,6 +180,51 @@ guarantee(
     return (await table.clock.run(all)).every(Boolean);
   },
 );
+
+for (const [what, bug, ending] of [
+  ['a lock', 'exit-releases-under-a-block', 'returns'],
+  ['a lock', 'exit-releases-under-a-block', 'throws'],
+  ['several locks', 'exit-releases-several-locks-under-a-block', 'returns'],
+] as const) {
+  guarantee(
+    `a queued block keeps ${what} when the handler that has started it ${ending}`,
+    { without: { [bug]: 'keepsLock' } },
+    async (library) => {
+      const table = new library.VirtualTable();
+      let endedMs = Number.POSITIVE_INFINITY;
+      let wasAborted = false;
+      const fn = table.function(
+        'fn',
+        ({ holdfast, sleep }) => {
+          const target = what === 'a lock' ? holdfast.lock('it') : library.locks(holdfast, ['it']);
+          const task = async () => {
+            await using hold = await target.acquire();
+            await sleep(8_000);
+            [endedMs, wasAborted] = [table.clock.monotonicMs(), hold.signal.aborted];
+          };
+          const queued = Promise.withResolvers<void>();
+          return holdfast.handler(async (isFirst: boolean) => {
+            if (!isFirst) return queued.promise;
+            // The second handler's task starts in the asynchronous context of the first.
+            queued.resolve(task());
+            await sleep(200);
+            if (ending === 'throws') throw new Error('bad record');
+          });
+        },
+        { ...LONG, concurrency: 8 },
+      );
+      const calls = Promise.allSettled([fn.invoke(true), fn.invoke(false)]);
+      await table.clock.advance(500);
+      const nextMs = await table.clock.run(takenAtMs(table));
+      await table.clock.run(calls);
+      return {
+        keepsLock: endedMs <= nextMs,
+        goesOn: !wasAborted,
+        releasesSoonAfter: nextMs < endedMs + 2_000,
+      };
+    },
+  );
+}
 
 test('a callback that outlives all overlapping invocations is left to its lease', async () => {
   captureWarnings();
