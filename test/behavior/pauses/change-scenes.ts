@@ -102,7 +102,7 @@ function adopted(repeatable: boolean): ChangeScene['hold'] {
   };
 }
 
-/** A block has no signal, and relies on its lock until its lease ends. Any end is immediate. */
+/** A block has no signal, and relies on its lock until its lease ends. Only an immediate end works. */
 const block: ChangeScene['hold'] = (cast, leaseMs) =>
   new Promise((started, failed) => {
     const { clock } = cast.stage;
@@ -230,7 +230,11 @@ type Pair = readonly [keyof typeof KINDS, keyof typeof CHANGES];
 const ENDS = ['a gentle end', 'an immediate end', 'a gentle end while it is cut off'] as const;
 
 const PLAIN: readonly Pair[] = [
-  ...(Object.keys(KINDS) as Pair[0][]).flatMap((name) => ENDS.map((each): Pair => [name, each])),
+  ...(Object.keys(KINDS) as Pair[0][]).flatMap((name) =>
+    (name === 'a durable block' ? (['an immediate end'] as const) : ENDS).map(
+      (each): Pair => [name, each],
+    ),
+  ),
   ['a reader', 'an upgrade and a gentle end'],
   ['a permit', 'a resize'],
   ['a slot', 'an export'],
@@ -257,7 +261,6 @@ function scenesOf(pairs: readonly Pair[], isTroubled: boolean) {
     `${name}, ${change}`,
     {
       hold: KINDS[name],
-      ...(name === 'a durable block' && { isImmediate: true }),
       ...CHANGES[change],
       isTroubled,
     },

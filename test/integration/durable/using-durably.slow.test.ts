@@ -125,7 +125,9 @@ guarantee(
   async (library) => {
     const { block, lock } = open(library);
     const { result } = await block((_, context) =>
-      context.step(async () => lock.end((await lock.explain()).holders[0]?.id ?? '')),
+      context.step(async () => {
+        await lock.end((await lock.explain()).holders[0]?.id ?? '', { immediate: true });
+      }),
     );
     return (result as { reason?: string } | undefined)?.reason === 'ended-by-force';
   },

@@ -4,7 +4,7 @@ import type { Browser, Page } from 'playwright-core';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { onceControl, once as runOnce } from '../../../lib/api/once.ts';
 import { rateLimit } from '../../../lib/api/rate-limit.ts';
-import { claims } from '../../../lib/api/recipes.ts';
+import { claims, exportHold } from '../../../lib/api/recipes.ts';
 import { onSchedule, schedule, scheduleControl } from '../../../lib/api/schedule.ts';
 import { config } from '../../../lib/config/index.ts';
 import { group } from '../../../lib/group/index.ts';
@@ -309,6 +309,21 @@ describe('incidents in the console', { timeout: TIME_LIMIT_MS }, () => {
     await dialog.getByLabel('and the waiting retry').check();
     await dialog.getByRole('button', { name: 'Delete' }).click();
     await page.getByText(/was deleted at/).waitFor();
+  });
+
+  it("ends the hold of a holder that can't be told only at once", async () => {
+    await exportHold(await join('ci-8/4711').lock('lent').acquire(), { leaseMs: 600_000 });
+    const page = await openConsole(browser, url);
+    await follow(page, 'lent');
+    await page.getByRole('button', { name: 'Release…' }).click();
+    const dialog = page.getByRole('dialog');
+    await dialog.getByText("can't be told to stop").waitFor();
+    await dialog.getByRole('button', { name: 'Release' }).click();
+    await dialog.locator('input:user-invalid').waitFor();
+    expect(await operator.lock('lent').isHeld()).toBe(true);
+    await page.getByLabel('End it immediately').check();
+    await dialog.getByRole('button', { name: 'Release' }).click();
+    await page.getByText('No process holds it').waitFor();
   });
 
   it('ends a hold gently or at once, and shows who lost it', async () => {

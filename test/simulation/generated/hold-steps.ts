@@ -294,6 +294,10 @@ async function endByForce(step: HoldStep & { kind: 'end' }, scope: Scope): Promi
     if (holder === undefined || host === undefined) return;
     host.troubledAtMs = Math.min(host.troubledAtMs, world.verdict.nowMs);
     world.tenures.force(host.label, resource);
-    await end(holder.id, { immediate: step.isImmediate });
+    await end(holder.id, { immediate: step.isImmediate }).catch((error) => {
+      // An operator insists if the holder can't be told.
+      if (error?.argument !== 'immediate') throw error;
+      return end(holder.id, { immediate: true });
+    });
   });
 }

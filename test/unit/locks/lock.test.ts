@@ -5,6 +5,7 @@ import { aborted } from '../../../lib/core/util/abort.ts';
 import { Holdfast, InvalidArgumentError } from '../../../lib/index.ts';
 import { MemoryEngine, VirtualClock } from '../../../lib/testing/index.ts';
 import { guarantee } from '../../mutation/control.ts';
+import { type Library, loadLibrary } from '../../mutation/load.ts';
 import { Stage } from '../../support/stage/stage.ts';
 
 describe('a lock', () => {
@@ -39,6 +40,49 @@ describe('a lock', () => {
     await stage.run(lock.end(holder?.id ?? ''));
     await stage.run(lock.acquire());
     expect(hold.signal.reason).toMatchObject({ reason: 'ended-by-force' });
+  });
+});
+
+describe('a holder that never renews its hold', () => {
+  const KINDS = {
+    lock: (_: Library, holdfast: Holdfast) => holdfast.lock('it'),
+    'sharded semaphore': (library: Library, holdfast: Holdfast) =>
+      library.semaphore(holdfast, 'it', { permits: 4, shards: 2 }),
+  };
+
+  /** An operator beside a function without the wrapper, which has a hold for ten minutes. */
+  async function begin(library: Library, open: (typeof KINDS)[keyof typeof KINDS]) {
+    const table = new library.VirtualTable();
+    const run = <Result>(work: Promise<Result>) => table.clock.run(work);
+    const fn = table.function('fn', ({ holdfast }) => async () => {
+      await open(library, holdfast).acquire({ leaseMs: 600_000 });
+    });
+    await run(fn.invoke({}));
+    const it = open(library, table.process('operator').holdfast);
+    const findId = async () => (await run(it.explain())).holders[0]?.id;
+    const id = (await findId()) as string;
+    const end = (options = {}) => run(it.end(id, options).then(() => 'ended', String));
+    return { table, end, isKept: async () => (await findId()) === id };
+  }
+
+  for (const [kind, open] of Object.entries(KINDS)) {
+    guarantee(
+      `keeps its ${kind} until an end is immediate`,
+      { without: { 'plain-end-of-a-holder-beyond-notice': 'survivesPlainEnd' } },
+      async (library) => {
+        const { end, isKept } = await begin(library, open);
+        const namesOption = /immediate: true.*--immediate/.test(await end());
+        const survivesPlainEnd = await isKept();
+        await end({ immediate: true });
+        return { namesOption, survivesPlainEnd, isFreed: !(await isKept()) };
+      },
+    );
+  }
+
+  test('needs no immediate end once its lease is over', async () => {
+    const { table, end } = await begin(await loadLibrary(), KINDS.lock);
+    await table.clock.advance(700_000);
+    expect(await end()).toBe('ended');
   });
 });
 

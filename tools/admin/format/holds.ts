@@ -14,6 +14,17 @@ export const UNLISTED_CALLERS = "Callers that wait inside a holder's process may
 export const END_OVERLAP =
   "Nothing waits for the holder's work to stop, so two processes may work at the same time.";
 
+/** Why only an immediate end is accepted for some holds. */
+export const BEYOND_NOTICE =
+  "Nothing renews this hold, so its holder can't be told to stop, and would work beside the next one.";
+
+/** Says what an operator's end has done to a holder. */
+export function describeEnd(who: string, holder: { readonly needsImmediate?: true }): string {
+  return holder.needsImmediate
+    ? `Took it from ${printable(who)}, which was not told.`
+    : `Told ${printable(who)} to release it.`;
+}
+
 /** State of a hold after an operator has ended it. */
 export type EndOutcome = 'removed' | 'ending' | 'expired';
 

@@ -3,7 +3,12 @@
 import { rolloutChangedBy, rolloutState } from '../../../lib/config/rollout/rollout-machine.ts';
 import type { Head } from '../../../lib/config/rows.ts';
 import { CHECK_IN_MS } from '../../../lib/core/hold/row/presence.ts';
-import type { Row, Waiter } from '../../../lib/core/hold/row/rows.ts';
+import {
+  type Holder,
+  isBeyondNotice,
+  type Row,
+  type Waiter,
+} from '../../../lib/core/hold/row/rows.ts';
 import { type SessionRow, sessionRowOf } from '../../../lib/core/hold/session/session-rows.ts';
 import { statusOf } from '../../../lib/core/holdable/holdable.ts';
 import { type Attributes, stringOf } from '../../../lib/core/table/attribute.ts';
@@ -67,6 +72,7 @@ export function heldResource(
       ...holder,
       endsAt: Math.max(holder.until, ends.get(holder.session ?? '') ?? 0),
       value: row.holders[index]?.value,
+      ...(isBeyondNotice(row.holders[index] as Holder) && { needsImmediate: true as const }),
     })),
     waiting,
     ...(deadWaiters.length > 0 && { deadWaiters }),

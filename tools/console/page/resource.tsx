@@ -1,4 +1,6 @@
 import {
+  BEYOND_NOTICE,
+  describeEnd,
   describeEndRisk,
   describeRemainingLease,
   END_OUTCOMES,
@@ -184,7 +186,11 @@ function Holder({
         <dt>Session</dt>
         <dd>
           {session === undefined ? (
-            <span class="soft">starts after a few seconds</span>
+            <span class="soft">
+              {holder.needsImmediate
+                ? 'none, because nothing renews it'
+                : 'starts after a few seconds'}
+            </span>
           ) : (
             <a href={linkTo('session', session)}>
               <Name text={session} />
@@ -215,13 +221,14 @@ function RemainingLease({ endsAt }: Pick<HolderView, 'endsAt'>) {
   );
 }
 
-function EndHold({ resource, holder: { id, label }, refresh }: HolderProps) {
+function EndHold({ resource, holder, refresh }: HolderProps) {
+  const { id, label } = holder;
   const { rescan, notify } = useOperator();
   const risk = describeEndRisk(resource.kind);
   const end = async (fields: Fields) => {
     const immediate = fields.immediate !== undefined;
     const outcome = await mutate('end', { ...resource, id, immediate });
-    const told = `Told ${printable(label)} to release it.`;
+    const told = describeEnd(label, holder);
     // While the hold is ending, its entry on the page says the rest.
     notify(outcome === 'ending' ? told : `${told} ${END_OUTCOMES[outcome]}`);
     void rescan();
@@ -235,13 +242,18 @@ function EndHold({ resource, holder: { id, label }, refresh }: HolderProps) {
   return (
     <Action label="Release" question={question} isHarmful run={end}>
       {risk !== undefined && <p class="warning">{risk}</p>}
-      <p>
-        The process notices within a third of its lease, and others get it then. A hold that nothing
-        renews ends at once. {END_OVERLAP}
-      </p>
+      {holder.needsImmediate ? (
+        <p class="warning">{BEYOND_NOTICE}</p>
+      ) : (
+        <p>
+          The process notices within a third of its lease, and others get it then. {END_OVERLAP}
+        </p>
+      )}
       <label class="choice">
-        <input type="checkbox" name="immediate" />
-        End it immediately, before the process has noticed.
+        <input type="checkbox" name="immediate" required={holder.needsImmediate === true} />
+        {holder.needsImmediate
+          ? "End it immediately. I have made sure that the holder's work has stopped."
+          : 'End it immediately, before the process has noticed.'}
       </label>
     </Action>
   );

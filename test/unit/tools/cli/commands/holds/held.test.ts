@@ -1,5 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { semaphore } from '../../../../../../lib/api/recipes.ts';
+import { exportHold, semaphore } from '../../../../../../lib/api/recipes.ts';
 import { counterOf } from '../../../../../../lib/core/hold/row/tickets.ts';
 import type { Holdfast } from '../../../../../../lib/index.ts';
 import { localHoldfast } from '../../../../../../lib/local/index.ts';
@@ -77,6 +77,22 @@ test.each(['lock', 'claims'])('end %s --yes needs either an id or --all', async 
   await expect(both).rejects.toThrow('either');
   expect(hold.signal.aborted).toBe(false);
   expect(await holdfast.lock('deploy').isHeld()).toBe(true);
+});
+
+test("end refuses all holders if one can't be told, and prints the command for that one", async () => {
+  const pool = semaphore(holdfast, 'lent', { permits: 2 });
+  await using _renewed = await pool.acquire();
+  await exportHold(await pool.acquire(), { leaseMs: 600_000 });
+  const target = { kind: 'semaphore', name: 'lent', id: undefined };
+  const refusal = await end(contextOf(holdfast), target, { yes: true, all: true }).catch(String);
+  const [, id] = /can't be told.* end semaphore lent (\S+) --immediate/.exec(`${refusal}`) ?? [];
+  expect((await pool.explain()).holders.map(({ isEnding }) => isEnding)).toEqual([
+    undefined,
+    undefined,
+  ]);
+  const freed = await end(contextOf(holdfast), { ...target, id, immediate: true }, { yes: true });
+  expect(freed.text).toContain('was not told. Others can acquire it now');
+  expect((await pool.explain()).holders).toHaveLength(1);
 });
 
 test('end says if the lock is free yet, and history says who lost it', async () => {
