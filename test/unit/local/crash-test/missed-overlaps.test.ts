@@ -6,6 +6,6 @@ it.each([
   [[false, true, false], undefined],
 ])('a rival whose starts were in time as %j is described as %j', (starts, expected) => {
   const missed = new MissedOverlaps();
-  for (const isInTime of starts) missed.add(new Map([[1, isInTime]]));
+  for (const isInTime of starts) missed.add(new Map([['events[1]', isInTime]]));
   expect(missed.describe()).toEqual(expected);
 });
