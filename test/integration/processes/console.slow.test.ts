@@ -5,12 +5,14 @@ import { text } from 'node:stream/consumers';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { onceControl, once as runOnce } from '../../../lib/api/once.ts';
+import { outbox } from '../../../lib/api/outbox.ts';
 import { schedule } from '../../../lib/api/schedule.ts';
 import { config } from '../../../lib/config/index.ts';
 import { group } from '../../../lib/group/index.ts';
 import { Holdfast } from '../../../lib/index.ts';
 import { type LocalTable, startLocalTable } from '../../../lib/local/index.ts';
 import { sequence } from '../../../lib/naming/index.ts';
+import { transactions } from '../../../lib/transaction/index.ts';
 import { bundle } from '../../../scripts/bundle.mjs';
 import { type Console, startConsole } from '../../../tools/console/console.ts';
 import { startProcess } from '../../support/system/processes.ts';
@@ -431,6 +433,9 @@ describe('the console page', { timeout: TIME_LIMIT_MS }, () => {
     await server.election('indexer').campaign('10.0.0.7');
     await group(server, 'resizers').join({ id: 'resizer-1' });
     await sequence(server, 'invoices').next();
+    await transactions(server, { tables: {} }).transact((tx) =>
+      outbox(server, 'emials').send(tx, 1),
+    );
     await config(server, 'flags').publish({ a: 1 });
     const rollout = { steps: [{ percent: 10, forMs: 600_000 }] };
     await config(server, 'flags').publish({ a: 2 }, { rollout });
@@ -447,6 +452,7 @@ describe('the console page', { timeout: TIME_LIMIT_MS }, () => {
       '#/document/flags': 'runs on 10%',
       '#/schedules': 'report',
       '#/schedule/report': 'server',
+      '#/outboxes': 'The outbox emials has messages, but no relay sends them',
       '#/sequences': 'invoices',
       '#/changes': 'report',
       '#/costs': 'Write units',

@@ -12,9 +12,11 @@ import { join } from 'node:path';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { connectAsync } from 'mqtt';
 import { expect, onTestFinished, test } from 'vitest';
+import { outbox } from '../../../lib/api/outbox.ts';
 import { config } from '../../../lib/config/index.ts';
 import { group } from '../../../lib/group/index.ts';
 import { Holdfast } from '../../../lib/index.ts';
+import { transactions } from '../../../lib/transaction/index.ts';
 import { bundle } from '../../../scripts/bundle.mjs';
 import { startProcess } from '../../support/system/processes.ts';
 import { makeProject } from '../../support/system/project-folder.ts';
@@ -109,6 +111,33 @@ test('dev passes on the events from while its handler loads, and prints each out
     'holdfast: group.member-joined default/workers w\\u001b1: the handler has failed, next attempt in 5 s',
   ]);
   expect(output.printed).not.toContain('the handler has');
+});
+
+const CONSUMER = `let calls = 0;
+export async function handler({ Records: [{ messageId }] }) {
+  if (++calls === 2) return { batchItemFailures: [{ itemIdentifier: messageId }] };
+}`;
+
+test('dev delivers each message twice if asked, and tells of an outbox without a queue', async () => {
+  const file = join(makeProject({ 'mailer.mjs': CONSUMER }), 'mailer.mjs');
+  const output = await spawnDev([], ['--outbox', `emails=${file}`, '--deliver-twice']);
+  await expect.poll(() => output.printed, { timeout: 60_000 }).toContain('mqtt://');
+  const [endpoint = ''] = /http:[\d/.:]+/.exec(output.printed) ?? [];
+  const clientConfig = { endpoint, region: 'local', credentials };
+  await using holdfast = new Holdfast({ table: 'coordination', clientConfig });
+  const { value: id } = await transactions(holdfast, { tables: {} }).transact((tx) => {
+    outbox(holdfast, 'emials').send(tx, 'ada@example.com');
+    return outbox(holdfast, 'emails').send(tx, 'ada@example.com');
+  });
+  const readLines = () => output.errors.match(/^holdfast: .*/gm)?.sort();
+  await expect.poll(readLines, { timeout: 60_000 }).toHaveLength(4);
+  expect(readLines()).toEqual([
+    `holdfast: outbox emails ${id}: the handler has failed, next attempt in 5 s`,
+    `holdfast: outbox emails ${id}: the handler has returned`,
+    `holdfast: outbox emails ${id}: the handler has returned`,
+    expect.stringMatching(/outbox emials, which has no queue.* --outbox emials=<file>$/),
+  ]);
+  expect(output.errors + output.printed).not.toContain('ada@');
 });
 
 test("dev keeps the .gitignore of its folder, and the user's files in it", async () => {

@@ -19,6 +19,7 @@ const LOOKUPS: Readonly<Record<OverviewList, string>> = {
   groups: 'group <name>',
   documents: 'config get <name>',
   schedules: 'schedule show <name>',
+  outboxes: 'show outbox <name>',
   rateLimits: 'show rate-limit <name> <key>',
   directories: 'show name <scope> <name>',
   sequences: 'sequence advance <name>',

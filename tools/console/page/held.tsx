@@ -224,6 +224,7 @@ function OthersFound({ overview, text }: { readonly overview: Overview; readonly
     document: { view: 'document', list: overview.documents },
     group: { view: 'groups', list: overview.groups },
     schedule: { view: 'schedule', list: overview.schedules },
+    outbox: { view: 'outboxes', list: overview.outboxes },
     'rate limit': { view: 'rate-limits', list: overview.rateLimits },
     directory: { view: 'names', list: overview.directories },
     sequence: { view: 'sequences', list: overview.sequences },

@@ -1,0 +1,165 @@
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { runtimeOf } from '../../../../../../lib/core/runtime/runtime.ts';
+import type { WriteStatement } from '../../../../../../lib/core/table/engine.ts';
+import { storeRoute } from '../../../../../../lib/extras/outbox/routes.ts';
+import { keyOf } from '../../../../../../lib/extras/outbox/rows.ts';
+import { Holdfast } from '../../../../../../lib/index.ts';
+import { startLocalTable } from '../../../../../../lib/local/index.ts';
+import { runWords, splitWords, TestTerminal } from '../../../../../support/system/command-line.ts';
+
+const MINUTE_MS = 60_000;
+const REFUSAL = 'InvalidParameterValue';
+
+interface Row {
+  readonly namespace?: string;
+  /** Negative for a timer. */
+  readonly ageMs?: number;
+  readonly failure?: string;
+}
+
+async function openTable() {
+  const local = await startLocalTable();
+  onTestFinished(() => local.stop());
+  const open = async () =>
+    new Holdfast({ table: 'coordination', clientConfig: local.clientConfig });
+  const holdfast = await open();
+  onTestFinished(async () => void (await holdfast.close()));
+  await holdfast.createTable();
+  const write = (statement: WriteStatement) =>
+    runtimeOf(holdfast)
+      .retrying('test')
+      .write(statement, () => undefined);
+  return {
+    store(name: string, id: string, { namespace = 'default', ageMs = 0, failure }: Row = {}) {
+      const key = keyOf({ namespace, name, id, isTimed: ageMs < 0, timeMs: Date.now() - ageMs });
+      const body = { S: '"ada@example.com\u009b"' };
+      const item = { ...key, body, ...(failure && { failure: { S: failure } }) };
+      return write({ kind: 'put', table: 'coordination', item });
+    },
+    serve(name: string, { namespace = 'default', ageMs = 0 }: Row = {}) {
+      const route = { namespace, name, relay: 'test', queueUrl: 'url', atMs: Date.now() - ageMs };
+      return write(storeRoute('coordination', route, undefined));
+    },
+    run: (line: string, terminal = new TestTerminal()) =>
+      runWords(splitWords(line), { open, terminal }),
+  };
+}
+
+/** Has an outbox in each state. */
+async function openTroubledTable() {
+  const table = await openTable();
+  const { store, serve } = table;
+  for (const name of ['idle', 'healthy', 'late', 'large', 'deleted']) await serve(name);
+  for (const name of ['renamed', 'retired']) await serve(name, { ageMs: 20 * MINUTE_MS });
+  await serve('emials', { namespace: 'photos' });
+  await store('thumbnails', 'a', { namespace: 'photos' });
+  await store('healthy', 'b', { ageMs: MINUTE_MS });
+  await store('healthy', 'c', { ageMs: -15 * MINUTE_MS });
+  await store('late', 'd', { ageMs: 6.5 * MINUTE_MS });
+  await store('large', 'e', { ageMs: 2.5 * MINUTE_MS });
+  await store('large', 'f', { failure: REFUSAL });
+  await store('deleted', 'g', { failure: 'QueueDoesNotExist' });
+  await store('renamed', 'h', { ageMs: -15 * MINUTE_MS });
+  await store('emials', 'i');
+  return table;
+}
+
+/** A terminal at which the operator agrees, after `meanwhile` has happened. */
+function agreeingAfter(meanwhile: () => Promise<unknown>): TestTerminal {
+  const terminal = new TestTerminal();
+  vi.spyOn(terminal, 'confirm').mockImplementation(() => meanwhile().then(() => true));
+  return terminal;
+}
+
+test('ls outbox and doctor say why messages wait, and show no body', async () => {
+  const { run } = await openTroubledTable();
+  const json = await run('ls outboxes --json');
+  expect(JSON.parse(json.stdout)).toMatchObject([
+    { name: 'deleted', health: 'failing', failure: 'QueueDoesNotExist' },
+    { name: 'emials', health: 'no queue', due: 1 },
+    { name: 'healthy', health: 'ok', due: 1, later: 1 },
+    { name: 'idle', health: 'ok', due: 0, later: 0 },
+    { name: 'large', health: 'refused', due: 2, refused: 1 },
+    { name: 'late', health: 'overdue' },
+    { name: 'renamed', health: 'no queue', due: 0, later: 1 },
+  ]);
+  const [list, doctor, plain] = [await run('ls outbox'), await run('doctor'), await run('ls')];
+  expect(list.stdout).toMatch(/\noverdue +1 +6 min +0 +late\n/);
+  for (const { stdout } of [list, doctor]) {
+    const troubled = Array.from(
+      stdout.matchAll(/he outbox (\w+)(?= has| fails|,)/g),
+      ([, name]) => name,
+    );
+    expect(troubled).toEqual(['deleted', 'emials', 'large', 'late', 'renamed']);
+  }
+  expect(doctor).toMatchObject({
+    stdout: expect.stringMatching(/\nproblem +outboxes/),
+    exitCode: 1,
+  });
+  expect(json.stdout + list.stdout + doctor.stdout + plain.stdout).not.toMatch(/ada@|damaged/);
+});
+
+test('the doctor finds healthy outboxes fine', async () => {
+  const { run, serve, store } = await openTable();
+  await serve('emails');
+  await store('emails', 'a', { ageMs: -MINUTE_MS });
+  const { stdout, exitCode } = await run('doctor');
+  expect([stdout, exitCode]).toEqual([expect.stringMatching(/\nfine +outboxes .* emails\n$/), 0]);
+});
+
+test('show outbox lists the failed messages first, and a body only for an id with --content', async () => {
+  const { run } = await openTroubledTable();
+  const list = await run('show outbox large');
+  expect(list.stdout).toMatch(/Z +InvalidParameterValue +f\n.*Z +- +e\n/);
+  const others = [await run('show outbox large --json'), await run('show outbox large f --json')];
+  expect(JSON.stringify([list, others])).not.toContain('ada@');
+  expect((await run('show outbox large f --content')).stdout).toContain('"ada@example.com\\u009b"');
+  expect((await run('show outbox large --content')).stderr).toContain('with an id');
+  expect((await run('show outbox large d')).exitCode).toBe(1);
+  expect((await run('show outbox thumbnails')).exitCode).toBe(1);
+});
+
+describe('drop message', () => {
+  const idsOf = async ({ run }: Awaited<ReturnType<typeof openTable>>, name: string) =>
+    JSON.parse((await run(`show outbox ${name} --json`)).stdout)?.messages.map(
+      ({ id }: { id: string }) => id,
+    );
+
+  test('drops one message by its id, and asks first', async () => {
+    const table = await openTroubledTable();
+    expect((await table.run('drop message healthy c')).stderr).toMatch(/hasn't refused.*add --yes/);
+    expect((await table.run('drop message healthy c --yes')).stdout).toBe('Dropped 1 message.\n');
+    expect((await table.run('drop message healthy c --yes')).exitCode).toBe(1);
+    expect(await idsOf(table, 'healthy')).toEqual(['b']);
+  });
+
+  test('--refused spares the messages of a broken queue, and those that come during the question', async () => {
+    const table = await openTroubledTable();
+    expect((await table.run('drop message deleted --refused --yes')).exitCode).toBe(1);
+    const terminal = agreeingAfter(() => table.store('large', 'new', { failure: REFUSAL }));
+    expect((await table.run('drop message large --refused', terminal)).exitCode).toBe(0);
+    expect([await idsOf(table, 'large'), await idsOf(table, 'deleted')]).toEqual([
+      ['new', 'e'],
+      ['g'],
+    ]);
+  });
+
+  test('--all empties only an outbox that has no queue, also after the question', async () => {
+    const table = await openTroubledTable();
+    expect((await table.run('drop message healthy --all --yes')).stdout).toContain('has a queue');
+    const terminal = agreeingAfter(() => table.serve('emials'));
+    expect((await table.run('drop message emials --all', terminal)).exitCode).toBe(1);
+    expect((await table.run('drop message renamed --all --yes')).exitCode).toBe(0);
+    expect(await idsOf(table, 'healthy')).toEqual(['b', 'c']);
+    expect(await idsOf(table, 'emials')).toEqual(['i']);
+    expect(await idsOf(table, 'renamed')).toBeUndefined();
+  });
+
+  test.each(['large', 'large f --all', 'large --refused --all', "'a#b' f"])(
+    'refuses %s',
+    async (words) => {
+      const { run } = await openTable();
+      expect((await run(`drop message ${words} --yes`)).exitCode).toBe(2);
+    },
+  );
+});

@@ -1,0 +1,42 @@
+import { adviseOnOutbox } from '../../admin/format/outboxes.ts';
+import { duration } from '../../admin/format/text.ts';
+import type { Overview } from '../../admin/scan/overview.ts';
+import { Name, Table } from './parts.tsx';
+import { EmptyList } from './whereabouts.tsx';
+
+export function OutboxesView({ overview: { outboxes } }: { readonly overview: Overview }) {
+  return (
+    <>
+      <header class="headline">
+        <h1>Outboxes</h1>
+        <p>Messages that have committed, and haven’t reached their queue yet.</p>
+      </header>
+      {outboxes.length === 0 ? (
+        <EmptyList code="outbox(holdfast, 'emails').send(tx, email);">
+          No outboxes yet. To send a message if its transaction commits:
+        </EmptyList>
+      ) : (
+        <Table title="Outboxes" columns={{ Outbox: '', State: '', Due: '', Later: '' }}>
+          {outboxes.map((outbox) => (
+            <tr key={outbox.name} class="wrapping">
+              <td>
+                <Name text={outbox.name} />
+              </td>
+              <td>
+                <span class={outbox.health === 'ok' ? 'badge good' : 'badge bad'}>
+                  {outbox.health}
+                </span>
+                <small>{adviseOnOutbox(outbox)}</small>
+              </td>
+              <td>
+                {outbox.due.toLocaleString()}
+                {outbox.due > 0 && <small>for up to {duration(outbox.oldestMs)}</small>}
+              </td>
+              <td>{outbox.later.toLocaleString()}</td>
+            </tr>
+          ))}
+        </Table>
+      )}
+    </>
+  );
+}
