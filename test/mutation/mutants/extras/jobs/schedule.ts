@@ -500,4 +500,11 @@ export const JOBS_SCHEDULE_MUTANTS = [
     find: 'leaseMs = NEST_LEASE_MS',
     replace: 'leaseMs',
   },
+  {
+    name: 'schedule-retry-before-the-end',
+    realBug: "a retry from onError is refused, because the run's end isn't recorded yet",
+    file: 'lib/extras/jobs/schedule/control.ts',
+    find: 'await awaitEnd(this.#runtime, retry, signal);',
+    replace: '',
+  },
 ] as const satisfies readonly Mutant[];
