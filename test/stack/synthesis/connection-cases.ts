@@ -1,4 +1,4 @@
-import { Stack } from 'aws-cdk-lib';
+import { Duration, Stack } from 'aws-cdk-lib';
 import { EventBus } from 'aws-cdk-lib/aws-events';
 import {
   Code,
@@ -31,6 +31,7 @@ export function functionIn(
     handler: 'index.handler',
     runtime: Runtime.NODEJS_26_X,
     memorySize: 256,
+    timeout: Duration.seconds(5),
     ...options,
   });
 }

@@ -14,6 +14,12 @@ function sized(stack: Stack, memorySize: number | undefined) {
   return fn;
 }
 
+function timed(stack: Stack, timeout: number | undefined) {
+  const fn = functionIn(stack, 'Function');
+  (fn.node.defaultChild as CfnFunction).timeout = timeout;
+  return fn;
+}
+
 function withAspect(change: (resource: CfnFunction) => unknown): CreateProgram {
   return (stack) => {
     Aspects.of(stack).add({ visit: (node) => void (node instanceof CfnFunction && change(node)) });
@@ -37,6 +43,18 @@ const HEALTHY: Readonly<Record<string, CreateProgram>> = {
     Annotations.of(stack).acknowledgeWarning('holdfast:littleMemory');
     return sized(stack, 128);
   },
+  '4 seconds': (stack) => timed(stack, 4),
+  'a timeout from a parameter': (stack) =>
+    timed(stack, new CfnParameter(stack, 'Seconds', { type: 'Number' }).valueAsNumber),
+  'a timeout that is overridden': (stack) => {
+    const fn = timed(stack, undefined);
+    (fn.node.defaultChild as CfnFunction).addPropertyOverride('Timeout', 30);
+    return fn;
+  },
+  'an acknowledged timeout': (stack) => {
+    Annotations.of(stack).acknowledgeInfo('holdfast:shortTimeout');
+    return timed(stack, 2);
+  },
   'a container': (stack) =>
     new FargateTaskDefinition(stack, 'Task').addContainer('Web', {
       image: ContainerImage.fromRegistry('web'),
@@ -48,9 +66,9 @@ const HEALTHY: Readonly<Record<string, CreateProgram>> = {
   }),
 };
 
-/** Checks the message of `connect` about a function's memory. */
-export function describeMemory(): void {
-  describe('the memory of a connected program', { timeout: 120_000 }, () => {
+/** Checks the messages of `connect` about a function's memory and timeout. */
+export function describeFunctionSize(): void {
+  describe('the memory and timeout of a connected program', { timeout: 120_000 }, () => {
     const createApp = useApps();
     const infosFor = (createProgram: CreateProgram) => {
       const app = createApp();
@@ -67,6 +85,12 @@ export function describeMemory(): void {
     test.each([undefined, 128, 255])('gets one info message for a size of %s', (size) => {
       expect(infosFor((stack) => sized(stack, size))).toEqual([
         expect.stringContaining(`has ${size ?? 128} MB`),
+      ]);
+    });
+
+    test.each([undefined, 1, 3])('gets one info message for a timeout of %s', (seconds) => {
+      expect(infosFor((stack) => timed(stack, seconds))).toEqual([
+        expect.stringContaining(`times out after ${seconds ?? 3} s`),
       ]);
     });
 
