@@ -30,10 +30,16 @@ variable "preview" {
   description = "If true, the table and all its data are deleted with the stack"
 }
 
+variable "restored_stream_arn" {
+  type        = string
+  default     = null
+  description = "After a restore, the ARN of the restored table's stream. Keep it set, or the stack creates a new, empty table"
+}
+
 resource "aws_cloudformation_stack" "holdfast" {
   name          = var.name
   template_body = file(coalesce(var.template, "${path.module}/../table.json"))
-  parameters    = { for name, value in { Namespace = var.namespace, BusName = var.bus_name, Preview = tostring(var.preview) } : name => value if value != null }
+  parameters    = { for name, value in { Namespace = var.namespace, BusName = var.bus_name, Preview = tostring(var.preview), RestoredStreamArn = var.restored_stream_arn } : name => value if value != null }
   capabilities  = ["CAPABILITY_IAM"]
 }
 

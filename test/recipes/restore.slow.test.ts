@@ -1,10 +1,9 @@
 /** The commands of the page on restoring, as an operator pastes them. */
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { readFileSync } from 'node:fs';
+import { describe, expect, test } from 'vitest';
 import { advance, next } from '../../tools/cli/commands/sequence/sequence.ts';
 import { codeBlocks } from '../release/package/markdown.ts';
+import { resolveTemplate } from '../stack/synthesis/resolve-template.ts';
 import { Stage } from '../support/stage/stage.ts';
 import { contextOf } from '../support/system/command-line.ts';
 import { runProcess } from '../support/system/processes.ts';
@@ -50,32 +49,25 @@ test('the commands of a restore have no comments, which an interactive zsh would
   expect(commands.join('\n')).not.toContain('#');
 });
 
-test.each(['table', 'serverless', 'complete'])(
-  'a copy of %s.json refers only to the restored table',
-  async (name) => {
-    const cwd = mkdtempSync(join(tmpdir(), 'holdfast-restore-'));
-    onTestFinished(() => rmSync(cwd, { recursive: true }));
-    cpSync('templates', join(cwd, 'node_modules/holdfast/templates'), { recursive: true });
-    const script = codeBlocks(page).find(({ language }) => language === 'javascript');
-    writeFileSync(join(cwd, 'use-restored-table.mjs'), script?.code ?? '');
-    const command = commands.find((code) => code.startsWith('node ')) ?? '';
-    const result = await runProcess('sh', ['-c', command.replace('table.json', `${name}.json`)], {
-      cwd,
-    });
-    expect(result).toMatchObject({ code: 0 });
+describe.each(['table', 'serverless', 'complete'])('templates/%s.json', (name) => {
+  const path = `templates/${name}.json`;
+  const arn = 'arn:aws:dynamodb:eu-west-1:123456789012:table/coordination-2';
 
-    const arn = 'arn:aws:dynamodb:eu-west-1:123456789012:table/coordination-2';
-    const original = JSON.parse(readFileSync(`templates/${name}.json`, 'utf8'));
-    delete original.Resources.Table;
-    // Control: removing the table alone leaves references to it.
-    expect(JSON.stringify(original)).toContain('"Table"');
-    const expected = JSON.stringify(original)
+  test("refers only to the restored table, with the page's parameter", () => {
+    const [, parameter = '', streamArn = ''] = /--parameter-overrides (\w+)=(\S+)/.exec(page) ?? [];
+    const { Resources, Outputs } = resolveTemplate(path);
+    const { Table, ...others } = Resources;
+    expect(Table.Type).toBe('AWS::DynamoDB::GlobalTable');
+    const expected = JSON.stringify([others, Outputs])
       .replaceAll('{"Ref":"Table"}', '"coordination-2"')
       .replaceAll('{"Fn::GetAtt":["Table","Arn"]}', `"${arn}"`)
-      .replaceAll('{"Fn::GetAtt":["Table","StreamArn"]}', `"${arn}/stream/2026-12-17T13:00:00.000"`)
-      .replaceAll('../dist/', 'node_modules/holdfast/dist/');
-    const copy = readFileSync(join(cwd, 'restored.json'), 'utf8');
-    expect(JSON.parse(copy)).toEqual(JSON.parse(expected));
-    expect(copy).not.toMatch(/"Table"|\$\{Table\b/);
-  },
-);
+      .replaceAll('{"Fn::GetAtt":["Table","StreamArn"]}', `"${streamArn}"`);
+    const restored = resolveTemplate(path, { [parameter]: streamArn });
+    expect([restored.Resources, restored.Outputs]).toEqual(JSON.parse(expected));
+    expect(expected).not.toMatch(/"Table"|\$\{Table\b/);
+  });
+
+  test.each(['coordination-2', arn])('refuses %s in place of the stream', (RestoredStreamArn) => {
+    expect(() => resolveTemplate(path, { RestoredStreamArn })).toThrow('is refused');
+  });
+});

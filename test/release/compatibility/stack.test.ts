@@ -6,11 +6,11 @@ import { App, RemovalPolicy, Stack } from 'aws-cdk-lib';
 import { transformSync } from 'esbuild';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { removeAssembliesAfterAll } from '../../stack/synthesis/assemblies.ts';
+import { resolveTemplate } from '../../stack/synthesis/resolve-template.ts';
 import { runOrThrow } from '../../support/system/processes.ts';
 import { load, RELEASED, TODAY } from './releases.ts';
 
 interface Template {
-  readonly Parameters?: Record<string, { readonly Default?: unknown }>;
   readonly Outputs?: object;
   readonly Resources: Record<string, { Type: string; Properties?: Record<string, unknown> }>;
 }
@@ -35,13 +35,9 @@ function replaced(before: Template, after: Template): string[] {
     .map(([, { Type }]) => Type);
 }
 
-function identityOf({ Resources, Parameters = {} }: Template, id: string): unknown {
+function identityOf({ Resources }: Template, id: string): unknown {
   const { Type = '', Properties = {} } = Resources[id] ?? {};
-  const values = REPLACING[Type]?.map((name) => {
-    const value = Properties[name] as { readonly Ref?: string } | undefined;
-    return Parameters[value?.Ref ?? '']?.Default ?? value;
-  });
-  return [Type, values];
+  return [Type, REPLACING[Type]?.map((name) => Properties[name])];
 }
 
 removeAssembliesAfterAll();
@@ -95,7 +91,7 @@ describe('an update from the latest release', { timeout: 120_000 }, () => {
   );
   it.each(templates)('keeps the resources and outputs of %s', (file) => {
     const [before, after] = [RELEASED, TODAY].map((folder) =>
-      JSON.parse(readFileSync(join(folder, 'templates', file), 'utf8')),
+      resolveTemplate(join(folder, 'templates', file)),
     );
     expect(replaced(before, after)).toEqual([]);
     for (const part of ['Parameters', 'Outputs']) {

@@ -24,7 +24,7 @@ import { Gateway } from './gateway.ts';
 import { EVALUATOR, loadEvaluator } from './permissions.ts';
 import { ACCOUNT, loopbackEnvironment, Project, REGION } from './project.ts';
 import { runShop } from './shop-scenario.ts';
-import { deployTemplateTwice } from './templates.ts';
+import { deployTemplates } from './templates.ts';
 import { runAfterUpgrade, runBeforeUpgrade } from './upgrade-scenario.ts';
 
 const PARTS: Readonly<Record<string, () => Promise<unknown>>> = {
@@ -42,7 +42,7 @@ const PARTS: Readonly<Record<string, () => Promise<unknown>>> = {
     ),
   upgrade,
   repository: deployRepository,
-  templates: () => deployTemplateTwice(moto.endpoint),
+  templates: () => deployTemplates(moto.endpoint),
   versions: () => Promise.all([oldest, withOldValidator, () => 'latest'].map(synthesizeWith)),
 };
 

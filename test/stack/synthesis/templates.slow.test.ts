@@ -22,6 +22,7 @@ import { bundleOf } from '../../integration/functions/load-handler.ts';
 import { recordClaimTraffic } from '../../support/claim-traffic.ts';
 import { removeAssembliesAfterAll } from './assemblies.ts';
 import { isAllowed } from './policy.ts';
+import { resolveTemplate } from './resolve-template.ts';
 
 interface TemplateOptions {
   readonly parts: PartsProps;
@@ -43,18 +44,19 @@ test.each<readonly [string, TemplateOptions]>([
   ['serverless', { parts: {}, description: TABLE, hasPreview: false }],
   ['complete', { parts: COMPLETE, description: ALL_PARTS, hasPreview: true }],
 ])('templates/%s.json is what the construct makes', { timeout: 120_000 }, async (name, options) => {
-  const text = `${JSON.stringify(await templateOf(options), undefined, 2)}\n`;
+  const text = `${allowRestoredTable(JSON.stringify(await templateOf(options), undefined, 2))}\n`;
   await expect(text).toMatchFileSnapshot(`../../../templates/${name}.json`);
   // CloudFormation's limit for a template without a bucket.
   expect(text.length).toBeLessThan(51_200);
 });
 
 test.each(['table', 'complete'])('only a preview of %s.json leaves nothing behind', (name) => {
-  const text = readFileSync(`templates/${name}.json`, 'utf8');
-  const { Parameters, Conditions } = JSON.parse(text);
+  const path = `templates/${name}.json`;
+  const { Parameters, Conditions } = JSON.parse(readFileSync(path, 'utf8'));
   expect(Parameters.Preview.Default).toBe('false');
   expect(Conditions.IsPreview).toEqual({ 'Fn::Equals': [{ Ref: 'Preview' }, 'true'] });
-  const [preview, lasting] = [resourcesOf(text, 'preview'), resourcesOf(text, 'lasting')];
+  const preview = resolveTemplate(path, { Preview: 'true' }).Resources;
+  const lasting = resolveTemplate(path).Resources;
   expect(JSON.stringify(preview)).not.toMatch(/"Retain"|"DeletionProtectionEnabled":true/);
   expect(lasting.Table).toMatchObject({
     DeletionPolicy: 'Retain',
@@ -63,20 +65,19 @@ test.each(['table', 'complete'])('only a preview of %s.json leaves nothing behin
   });
 });
 
-test("the manual gives the Serverless Framework table.json's resources without conditions", () => {
+test("the manual gives the Serverless Framework table.json's resources without a preview", () => {
   const manual = readFileSync('docs/operating/provisioning.md', 'utf8');
   const [, included = ''] = /\$\{file\(node_modules\/holdfast\/(.+?)\)/.exec(manual) ?? [];
-  const { Resources } = JSON.parse(readFileSync(included, 'utf8'));
-  expect(Resources).toEqual(resourcesOf(readFileSync('templates/table.json', 'utf8'), 'lasting'));
+  expect(JSON.parse(readFileSync(included, 'utf8')).Resources.Table.DeletionPolicy).toBe('Retain');
+  expect(resolveTemplate(included).Resources).toEqual(
+    resolveTemplate('templates/table.json').Resources,
+  );
 });
 
 test.each(['table', 'serverless', 'complete'])(
   'the policy of %s.json allows every request of claims, in its namespace only',
   async (name) => {
-    const text = readFileSync(`templates/${name}.json`, 'utf8');
-    const { Resources } = JSON.parse(text, (_, value) =>
-      value?.Ref === 'Namespace' ? 'photos' : value,
-    );
+    const { Resources } = resolveTemplate(`templates/${name}.json`, { Namespace: 'photos' });
     const { Statement } = Resources.ClientPolicy.Properties.PolicyDocument;
     const verdictsIn = async (namespace: string) => {
       const { accesses } = await recordClaimTraffic(namespace);
@@ -90,12 +91,6 @@ test.each(['table', 'serverless', 'complete'])(
     expect(await verdictsIn('videos')).toEqual([false]);
   },
 );
-
-/** Resolves a template's conditions, which all ask whether the stack is a preview. */
-function resourcesOf(template: string, stage: 'preview' | 'lasting') {
-  const branch = stage === 'preview' ? 1 : 2;
-  return JSON.parse(template, (_, value) => value?.['Fn::If']?.[branch] ?? value).Resources;
-}
 
 removeAssembliesAfterAll();
 
@@ -139,7 +134,41 @@ async function templateOf({ parts, description, hasPreview }: TemplateOptions): 
     each.addPropertyOverride('Code', `../dist/handlers/${folder}`);
   }
   if (hasPreview) addPreviewParameter(stack, holdfast.table.node.defaultChild as CfnResource);
+  addRestoreParameter(stack, holdfast.table.node.defaultChild as CfnResource);
   return app.synth().getStackByName('Template').template;
+}
+
+/** With {@link allowRestoredTable}, does at deployment what `Holdfast.fromTable` does at synthesis. */
+function addRestoreParameter(stack: Stack, table: CfnResource): void {
+  const streamArn = new CfnParameter(stack, 'RestoredStreamArn', {
+    default: '',
+    allowedPattern: '(arn:[^/]+:table/[^/]+/stream/[^/]+)?',
+    constraintDescription: "must be empty, or the ARN of a table's stream",
+    description:
+      "After a restore, the ARN of the restored table's stream. The stack then uses that table. " +
+      'Keep it set, or the stack creates a new, empty table',
+  });
+  const expression = Fn.conditionEquals(streamArn.value, '');
+  table.cfnOptions.condition = new CfnCondition(stack, 'CreatesTable', { expression });
+}
+
+/**
+ * Makes each reference to the table conditional. Each takes one line, or `complete.json` would
+ * exceed CloudFormation's limit.
+ */
+function allowRestoredTable(template: string): string {
+  const StreamArn = { Ref: 'RestoredStreamArn' };
+  // The slash keeps the index in range if the parameter is empty.
+  const path = { 'Fn::Split': ['/', { 'Fn::Join': ['', [StreamArn, '/']] }] };
+  const restored: Readonly<Record<string, object>> = {
+    Name: { 'Fn::Select': [1, path] },
+    Arn: { 'Fn::Select': [0, { 'Fn::Split': ['/stream/', StreamArn] }] },
+    StreamArn,
+  };
+  const reference = /\{\s*(?:"Ref": "Table"|"Fn::GetAtt": \[\s*"Table",\s*"(\w+)"\s*\])\s*\}/g;
+  return template.replace(reference, (created, attribute = 'Name') =>
+    JSON.stringify({ 'Fn::If': ['CreatesTable', JSON.parse(created), restored[attribute]] }),
+  );
 }
 
 /** Does at deployment what `removalPolicy: DESTROY` does at synthesis. */
