@@ -1,4 +1,4 @@
-import { Annotations, Aspects, Lazy, Stack } from 'aws-cdk-lib';
+import { Annotations, Aspects, Duration, Lazy, Stack } from 'aws-cdk-lib';
 import { ContainerImage, FargateTaskDefinition } from 'aws-cdk-lib/aws-ecs';
 import {
   CfnFunction,
@@ -25,6 +25,7 @@ const FUNCTION = {
   handler: 'index.handler',
   code: Code.fromInline('// empty'),
   memorySize: 256,
+  timeout: Duration.seconds(30),
 };
 
 const PROGRAMS = {
