@@ -1,5 +1,7 @@
 import { ageOf, type Clock, type Instant } from '../util/clock.ts';
-import { EVIDENCE_MS } from './request-timeout.ts';
+
+/** After this time without a request, the recent round trips say nothing about the table. */
+const RECENT_MS = 120_000;
 
 /** Estimates the round trip to the table without delays. */
 export class RoundTrip {
@@ -29,7 +31,7 @@ export class RoundTrip {
    * trip so far applies.
    */
   get ms(): number {
-    const isRecent = ageOf(this.#clock, this.#measuredAt) < EVIDENCE_MS;
+    const isRecent = ageOf(this.#clock, this.#measuredAt) < RECENT_MS;
     return isRecent ? this.#recentMs : Math.min(this.#recentMs, this.#quickestMs);
   }
 

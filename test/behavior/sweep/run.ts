@@ -3,6 +3,7 @@
 import type { Start, Subject } from '../../contract/subject.ts';
 import type { Library } from '../../mutation/load.ts';
 import { forgetWarnings } from '../../support/stage/forget-warnings.ts';
+import { FAULTS } from '../faults.ts';
 import { unhandledDuring } from '../rejections.ts';
 import { describeError, describeValue } from '../results.ts';
 import { steadyTrial } from '../steady-trial.ts';
@@ -30,10 +31,18 @@ export interface Observation {
   /** In Lambda, until the handler's response. */
   readonly ms: number;
   readonly requests: number;
+  /** True if the fault has hit a read that the call sent with its first request, or as that. */
+  readonly hasHitFirstRead: boolean;
   readonly warnings: readonly string[];
   readonly rejections: readonly string[];
 }
 
+interface SentRequest {
+  readonly isRead: boolean;
+  readonly atMs: number;
+}
+
+const READS: readonly string[] = ['get', 'batchGet', 'query'];
 /** Each past gets the same time, so that the table's clock is the same at each call. */
 const PAST_MS = 180_000;
 /** After this, a repeated call needs the table again. */
@@ -85,11 +94,13 @@ class Run {
     await stage.advance(PAST_MS + REST_MS - stage.clock.monotonicMs());
   }
 
-  async call(fault: Mishap | undefined): Promise<Pick<Observation, 'result' | 'ms' | 'requests'>> {
+  async call(fault: Mishap | undefined): Promise<Omit<Observation, 'warnings' | 'rejections'>> {
     const { stage, process } = this.#trial;
     let began = { ms: 0, requests: 0, works: 0 };
+    const sent: SentRequest[] = [];
     const invocation = this.#invoke(async () => {
       const start = await this.#prepare();
+      this.#recordRequests(sent);
       if (fault !== undefined) await aim(stage, process, fault);
       const { works } = this.#trial;
       began = { ms: stage.clock.monotonicMs(), requests: process.sent.length, works };
@@ -101,7 +112,19 @@ class Run {
     const requests = process.sent.length - began.requests;
     await stage.advance(AFTERMATH_MS);
     const ran = this.#trial.works - began.works;
-    return { result: `${outcome}, ran ${ran}x, stored ${this.#items()}`, ms, requests };
+    const result = `${outcome}, ran ${ran}x, stored ${this.#items()}`;
+    const hit = fault && sent[fault.at - 1];
+    const hasHitFirstRead = hit?.isRead === true && hit.atMs === sent[0]?.atMs;
+    return { result, ms, requests, hasHitFirstRead };
+  }
+
+  #recordRequests(sent: SentRequest[]): void {
+    const { stage, process } = this.#trial;
+    // This rule matches no request, and only watches them.
+    process.network.onNext(FAULTS['request lost'], ({ operation }) => {
+      sent.push({ isRead: READS.includes(operation), atMs: stage.clock.monotonicMs() });
+      return false;
+    });
   }
 
   async #prepare(): Promise<Start> {

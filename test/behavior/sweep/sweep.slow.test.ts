@@ -21,7 +21,7 @@ test('one fault changes nothing, and a past leaves no trace', { timeout: 300_000
 });
 
 test.each<[MutantName, RegExp, RegExp]>([
-  ['slow-period-never-ends', /^Names\.claim$/, /past: slow \| request lost at 1 \| time/],
+  ['slow-period-never-ends', /^Sequence\.next$/, /past: slow \| request lost at 1 \| time/],
   ['slow-round-trip-kept', /^acquire: a short lease$/, /past: slow \| no fault \| result/],
   [
     'one-error-gives-an-old-document',

@@ -27,6 +27,7 @@ export interface Violation extends Change {
   readonly setting: Setting;
   readonly past: PastName;
   readonly fault: Mishap | undefined;
+  readonly hasHitFirstRead: boolean;
 }
 
 export interface Selection {
@@ -81,8 +82,9 @@ async function sweepOne(lib: Library, setting: Setting, picks: () => boolean, fo
   const observe = async (past: PastName, fault?: Mishap) => {
     const observation = await run(lib, setting, past, fault);
     found.runs += 1;
+    const circumstances = { setting, past, fault, hasHitFirstRead: observation.hasHitFirstRead };
     const note = (changes: Change[]) =>
-      found.violations.push(...changes.map((change) => ({ ...change, setting, past, fault })));
+      found.violations.push(...changes.map((change) => ({ ...change, ...circumstances })));
     note(rejectionsOf(observation));
     return { observation, note };
   };

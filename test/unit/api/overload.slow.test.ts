@@ -52,7 +52,7 @@ guarantee(
       ({ holdfast }) => holdfast.handler((id) => lib.once(holdfast, `${id}`, () => (runs += 1))),
       { timeoutMs: 5_000 },
     );
-    const results = await offer(table, { count: 60, perSecond: 12 }, (id) => pay.invoke(id));
+    const results = await offer(table, { count: 150, perSecond: 12 }, (id) => pay.invoke(id));
     return runs - results.filter((each) => each !== 'failed').length <= 2;
   },
 );

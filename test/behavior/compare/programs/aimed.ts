@@ -35,7 +35,7 @@ function slow(dice: Dice, fromMs: number, toMs: number): Period {
 
 /** Rare calls on a table that stays slow, and sometimes loses a request. */
 const quietAndSlow: Aim = (dice) => ({
-  load: { processes: 1, rounds: 6, isRegular: true, gapMs: dice.logUniform(130_000, 300_000) },
+  load: { processes: 1, rounds: 6, isRegular: true, gapMs: dice.logUniform(130_000, 1_200_000) },
   history: [slow(dice, 1_000, 4_000), { ...SILENT, kind: 'errors', share: dice.between(0, 0.3) }],
 });
 
@@ -50,24 +50,10 @@ const tooSlowToRetry: Aim = (dice) => {
   const tripMs = dice.logUniform(1_100, 2_000);
   const calls = { rounds: 8, burst: 2, isRegular: true, timeoutMs: Math.ceil(1.3 * tripMs) };
   return {
-    load: { ...calls, processes: 1, gapMs: dice.logUniform(130_000, 300_000) },
+    load: { ...calls, processes: 1, gapMs: dice.logUniform(130_000, 1_200_000) },
     history: [slow(dice, tripMs, tripMs)],
   };
 };
-
-/** Each arrival makes its second call as soon as the first has returned. */
-const takingTwice = program({
-  draw: () => ({}),
-  deploy: ({ lib }) => ({
-    start({ holdfast }) {
-      const limiter = lib.rateLimit(holdfast, 'api', { limit: 100, perMs: 1_000 });
-      return async ({ id }, options) => [
-        await limiter.tryTake(id, options),
-        await limiter.tryTake(id, options),
-      ];
-    },
-  }),
-});
 
 /** Holds of about a second, which is where hand-overs stop. */
 const holdingBriefly = program({
@@ -135,13 +121,8 @@ const withDeadServer: Program = {
 const ONE_DEPLOY = { processes: 1, rounds: 1, lambdaMs: undefined, frozenClock: undefined };
 
 export const AIMED = {
-  hedgedRead: aimed(READERS.leader, quietAndSlow),
-  hedgedRefresh: aimed(READERS.get, quietAndSlow),
-  /** A slow table gets slower, so that it matters how long a hedge lasts. */
-  outlastedHedge: aimed(READERS.leader, (dice) => ({
-    load: { processes: 1, rounds: 3, isRegular: true, gapMs: dice.logUniform(130_000, 200_000) },
-    history: [slow(dice, 300, 1_500), { ...slow(dice, 1_500, 4_500), round: 2 }],
-  })),
+  rareSlowRead: aimed(READERS.leader, quietAndSlow),
+  rareSlowRefresh: aimed(READERS.get, quietAndSlow),
   recheck: aimed(withFallback, (dice) => ({
     load: {
       processes: 1,
@@ -156,9 +137,7 @@ export const AIMED = {
     load: { processes: 1, rounds: 6, gapMs: dice.logUniform(200_000, 1_200_000) },
     history: [SILENT],
   })),
-  headStart: aimed(LIMITS.tryTake, tooSlowToRetry),
-  /** Only a call that closely follows another has to wait for the head start to end. */
-  awaitedHeadStart: aimed(takingTwice, tooSlowToRetry),
+  rareSlowTake: aimed(LIMITS.tryTake, tooSlowToRetry),
   /** Long-running calls meet an outage that outlasts the retries of a request. */
   interruptedJoin: aimed(WRITERS.join, (dice) => ({
     load: { processes: 2, rounds: 6, isRegular: true, gapMs: 5_000, timeoutMs: 90_000 },

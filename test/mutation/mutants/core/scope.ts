@@ -207,9 +207,9 @@ export const SCOPE_MUTANTS = [
   {
     name: 'outage-taken-for-a-holder',
     realBug: 'a worker drops its message in an outage',
-    file: 'lib/core/scope/call.ts',
-    find: "const answer = this.#spec.answer?.() ?? 'own';",
-    replace: "const answer = 'own' as Answer;",
+    file: 'lib/core/scope/timeout-error.ts',
+    find: "const answer = spec.answer?.() ?? 'own';",
+    replace: "const answer = 'own' as string;",
   },
   {
     name: 'late-call-gets-a-socket',

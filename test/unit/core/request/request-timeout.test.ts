@@ -42,24 +42,6 @@ guarantee(
   },
 );
 
-guarantee(
-  'a function with a short timeout that runs once a minute copes with a slow table',
-  { without: 'slow-table-forgotten-between-calls' },
-  async (lib) => {
-    const table = new lib.VirtualTable({ latency: { fromMs: 750, toMs: 750 } });
-    const api = table.function('api', ({ holdfast }) =>
-      holdfast.handler(() => lib.config(holdfast, 'it', { fallback: 0 }).get()),
-    );
-    captureWarnings();
-    const readings: { readonly stale: boolean }[] = [];
-    for (let minute = 0; minute < 4; minute += 1) {
-      readings.push(await table.clock.run(api.invoke({})));
-      await table.clock.advance(60_000);
-    }
-    return readings.slice(1).every(({ stale }) => !stale);
-  },
-);
-
 test('a lost read an hour after an outage causes no warning', async () => {
   const lib = await loadLibrary();
   const stage = new Stage(lib);
