@@ -1,3 +1,4 @@
+import { type Clock, sleep } from '../../../../lib/core/util/clock.ts';
 import type { SeededRandom } from '../../../../lib/testing/seeded-random.ts';
 import type { PlainItem, Transaction } from '../../../../lib/transaction/index.ts';
 import { type Client, ITEMS } from './process.ts';
@@ -19,11 +20,11 @@ export class Accounts {
   }
 
   /** Returns the number of transactions that wrote something. */
-  async step({ shop, random }: Client): Promise<number> {
+  async step({ shop, clock, random }: Client): Promise<number> {
     if (random.chance(0.7)) return (await shop.transact((tx) => transfer(tx, random))).value;
     const keys = ACCOUNTS.map((key) => [ITEMS, key] as const);
     const { value: items } = random.chance(0.5)
-      ? await shop.transact((tx) => tx.getAll(keys))
+      ? await shop.transact((tx) => readSlowly(tx, clock))
       : { value: await shop.read(keys) };
     const total = items.reduce((sum, item) => sum + balanceOf(item), 0);
     if (total !== TOTAL) this.#problems.add(`the accounts have ${total}, not ${TOTAL}`);
@@ -34,6 +35,11 @@ export class Accounts {
     await this.step(client);
     return [...this.#problems];
   }
+}
+
+/** Leaves time for a transfer between the reads, which parallel reads would rarely meet. */
+function readSlowly(tx: Transaction, clock: Clock): Promise<(PlainItem | undefined)[]> {
+  return Array.fromAsync(ACCOUNTS, (key) => sleep(clock, 100).then(() => tx.get(ITEMS, key)));
 }
 
 async function transfer(tx: Transaction, random: SeededRandom): Promise<0 | 1> {
