@@ -23,10 +23,12 @@ import { JOBS_SCHEDULE_MUTANTS } from './mutants/extras/jobs/schedule.ts';
 import { JOBS_SEAL_MUTANTS } from './mutants/extras/jobs/seal.ts';
 import { JOBS_UNFINISHED_MUTANTS } from './mutants/extras/jobs/unfinished.ts';
 import { JOBS_MUTANTS } from './mutants/extras/jobs.ts';
+import { OUTBOX_MUTANTS } from './mutants/extras/outbox.ts';
 import { RATE_LIMIT_MUTANTS } from './mutants/extras/rate-limit.ts';
 import { SHARING_MUTANTS } from './mutants/extras/sharing.ts';
 import { FUNCTIONS_FANOUT_MUTANTS } from './mutants/functions/fanout.ts';
 import { FUNCTIONS_GARBAGE_MUTANTS } from './mutants/functions/garbage.ts';
+import { FUNCTIONS_RELAY_MUTANTS } from './mutants/functions/relay.ts';
 import { FUNCTIONS_SENTINEL_MUTANTS } from './mutants/functions/sentinel.ts';
 import { FUNCTIONS_MUTANTS } from './mutants/functions.ts';
 import { GROUP_RETRIES_MUTANTS } from './mutants/group/retries.ts';
@@ -77,11 +79,13 @@ export const MUTANTS = [
   ...JOBS_SCHEDULE_MUTANTS,
   ...JOBS_SEAL_MUTANTS,
   ...JOBS_UNFINISHED_MUTANTS,
+  ...OUTBOX_MUTANTS,
   ...RATE_LIMIT_MUTANTS,
   ...SHARING_MUTANTS,
   ...FUNCTIONS_MUTANTS,
   ...FUNCTIONS_FANOUT_MUTANTS,
   ...FUNCTIONS_GARBAGE_MUTANTS,
+  ...FUNCTIONS_RELAY_MUTANTS,
   ...FUNCTIONS_SENTINEL_MUTANTS,
   ...GROUP_MUTANTS,
   ...GROUP_RETRIES_MUTANTS,

@@ -6,6 +6,7 @@ export { FanOutMemory } from '../../functions/fanout/memory.ts';
 export { notesOf } from '../../functions/fanout/notes.ts';
 export { sweepGarbage } from '../../functions/garbage/sweep.ts';
 export { onChanges } from '../../functions/on-changes.ts';
+export { Router } from '../../functions/relay/router.ts';
 export { parkStart } from '../../functions/sentinel/rows.ts';
 export { partsOf, restartOverdue, serve } from '../../functions/sentinel/serve.ts';
 export * from '../../lib/api/once.ts';

@@ -6,6 +6,7 @@ import { type Attributes, stringOf } from '../../core/table/attribute.ts';
 import type { ItemAddress, Query, WriteStatement } from '../../core/table/engine.ts';
 import type { OutboxName } from './rows.ts';
 
+/** Has one `#`, because tools take the start of a key with two for a namespace. */
 export const ROUTES_PARTITION = '_outbox#routes';
 
 /** A sweep writes its route again at this age. Writing each minute would add half to the idle cost. */

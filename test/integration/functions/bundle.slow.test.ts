@@ -16,6 +16,8 @@ const environment = {
   AWS_REGION: 'us-east-1',
   HOLDFAST_EVENT_BUS: 'bus',
   HOLDFAST_TABLE: 'table',
+  HOLDFAST_RELAY: 'relay',
+  HOLDFAST_OUTBOXES: 'default/mails',
   HOLDFAST_GUARDED_ROLLOUTS: '[]',
   HOLDFAST_GARBAGE_UNITS_PER_SECOND: '100',
   HOLDFAST_SENTINEL_QUEUE_URL: 'https://queue',

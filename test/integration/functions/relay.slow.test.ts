@@ -1,0 +1,130 @@
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { json } from 'node:stream/consumers';
+import { DynamoDB } from '@aws-sdk/client-dynamodb';
+import { afterAll, expect, test, vi } from 'vitest';
+import type { handler as relayHandler } from '../../../functions/relay/handler.ts';
+import { outbox, type SendOptions } from '../../../lib/api/outbox.ts';
+import { isRefusal } from '../../../lib/extras/outbox/relay.ts';
+import { Holdfast } from '../../../lib/index.ts';
+import { startLocalTable } from '../../../lib/local/index.ts';
+import { transactions } from '../../../lib/transaction/index.ts';
+import { loadHandler } from './load-handler.ts';
+
+const TABLE = 'relayed';
+const SLOW = { timeout: 60_000 };
+
+/** What the queue has taken. It refuses a long message as SQS does. */
+const taken: object[] = [];
+const sqs = createServer(async (request, response) => {
+  const input = (await json(request)) as { MessageBody: string };
+  if (input.MessageBody.length > 1_024) {
+    response.writeHead(400, { 'x-amzn-query-error': 'InvalidParameterValue;Sender' });
+    const __type = 'com.amazon.coral.service#InvalidParameterValueException';
+    return void response.end(JSON.stringify({ __type, message: 'Message must be shorter' }));
+  }
+  taken.push(input);
+  const MD5OfMessageBody = createHash('md5').update(input.MessageBody).digest('hex');
+  response.end(JSON.stringify({ MessageId: 'id', MD5OfMessageBody }));
+});
+await once(sqs.listen(0, '127.0.0.1'), 'listening');
+const endpoint = `http://127.0.0.1:${(sqs.address() as AddressInfo).port}`;
+const SWEEP = { namespace: 'default', name: 'mails', queueUrl: `${endpoint}/1/mails` };
+
+const local = await startLocalTable();
+const dynamo = new DynamoDB(local.clientConfig);
+const holdfast = new Holdfast({ table: TABLE, clientConfig: local.clientConfig });
+await holdfast.createTable();
+afterAll(async () => {
+  await holdfast.close();
+  await local.stop();
+  sqs.close().closeAllConnections();
+});
+
+const handler = await loadHandler<typeof relayHandler>('relay', {
+  AWS_ENDPOINT_URL_DYNAMODB: local.endpoint,
+  AWS_ENDPOINT_URL_SQS: endpoint,
+  HOLDFAST_TABLE: TABLE,
+  HOLDFAST_RELAY: 'Shop/Relay',
+  HOLDFAST_OUTBOXES: 'default/mails',
+  POWERTOOLS_LOG_LEVEL: 'INFO',
+  POWERTOOLS_METRICS_DISABLED: 'false',
+});
+
+async function send(name: string, message: string, options?: SendOptions): Promise<string> {
+  const shop = transactions(holdfast, { tables: {} });
+  return (await shop.transact((tx) => outbox(holdfast, name).send(tx, message, options))).value;
+}
+
+async function readRows(name: string) {
+  const { Items = [] } = await dynamo.scan({ TableName: TABLE, ConsistentRead: true });
+  return Items.filter(({ pk }) => pk?.S?.includes(`#outbox#${name}#`));
+}
+
+/** Returns the records that the function has logged, with its metrics. */
+async function invoke(event: object): Promise<Record<string, unknown>[]> {
+  const lines: string[] = [];
+  const keep = (chunk: unknown) => lines.push(String(chunk)) > 0;
+  using _out = vi.spyOn(process.stdout, 'write').mockImplementation(keep);
+  using _err = vi.spyOn(process.stderr, 'write').mockImplementation(keep);
+  await handler(event as never, { getRemainingTimeInMillis: () => 60_000 });
+  expect(lines.join()).not.toContain('ada@');
+  return lines.map((line) => JSON.parse(line));
+}
+
+async function stream(name: string): Promise<Record<string, unknown>[]> {
+  const rows = await readRows(name);
+  return invoke({
+    Records: rows.map((NewImage) => ({ eventName: 'INSERT', dynamodb: { NewImage } })),
+  });
+}
+
+test('the bundled relay sends a message with its id, and deletes it', SLOW, async () => {
+  expect(await invoke(SWEEP)).toMatchObject([
+    { Missed: 0, service: 'holdfast-relay', table: TABLE, relay: 'Shop/Relay' },
+    { OldestDue: 0, service: 'holdfast-relay', table: TABLE, outbox: 'default/mails' },
+  ]);
+  const id = await send('mails', 'ada@example.com');
+  expect(await stream('mails')).toEqual([]);
+  expect(taken).toEqual([
+    {
+      QueueUrl: SWEEP.queueUrl,
+      MessageBody: '"ada@example.com"',
+      MessageAttributes: { 'holdfast-id': { DataType: 'String', StringValue: id } },
+    },
+  ]);
+  expect(await readRows('mails')).toEqual([]);
+});
+
+test(
+  "the bundled relay knows SQS's refusal, and reports its age without its body",
+  SLOW,
+  async () => {
+    const at = new Date(Date.now() - 600_000);
+    const id = await send('mails', 'ada@example.com'.repeat(100), { at });
+    const [error, , age] = await invoke(SWEEP);
+    expect(error).toMatchObject({ level: 'ERROR', outbox: 'default/mails', id });
+    expect(age?.OldestDue).toBeGreaterThan(590_000);
+    expect((await readRows('mails')).map(({ failure }) => isRefusal(failure?.S))).toEqual([true]);
+  },
+);
+
+test('the bundled relay reports a misspelled outbox at once, and at each check', SLOW, async () => {
+  await send('mials', 'ada@example.com');
+  const report = [
+    { level: 'ERROR', outbox: 'default/mials' },
+    { WithoutQueue: 1, relay: 'Shop/Relay' },
+  ];
+  expect(await stream('mials')).toMatchObject(report);
+  expect(await invoke({ checksRoutes: true })).toMatchObject([{ WithoutQueue: 0 }, ...report]);
+});
+
+test("the bundled relay reports no age for an outbox that it can't read", SLOW, async () => {
+  await dynamo.deleteTable({ TableName: TABLE });
+  await expect.poll(async () => (await dynamo.listTables()).TableNames).not.toContain(TABLE);
+  const records = await invoke(SWEEP);
+  expect(records.filter(({ level }) => level === 'ERROR')).toHaveLength(10);
+  expect(records.filter((record) => 'OldestDue' in record)).toEqual([]);
+});

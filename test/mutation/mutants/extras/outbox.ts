@@ -1,0 +1,111 @@
+import type { Mutant } from '../../mutant.ts';
+
+export const OUTBOX_MUTANTS = [
+  {
+    name: 'outbox-stored-after-the-commit',
+    realBug: 'a crash right after the commit loses the message',
+    file: 'lib/extras/outbox/send.ts',
+    find: 'tx.add(storeMessage(table, key, body));',
+    replace:
+      'tx.onCommit(() => client.write(storeMessage(table, key, body) as never, () => undefined));',
+  },
+  {
+    name: 'outbox-delay-by-the-wall-clock',
+    realBug: 'a host with a slow clock ends a delay early',
+    file: 'lib/extras/outbox/send.ts',
+    find: 'time.latest() + Math.ceil(afterMs)',
+    replace: 'client.clock.wallMs() + Math.ceil(afterMs)',
+  },
+  {
+    name: 'outbox-guessed-due-time-kept',
+    realBug: 'the first transaction of a host with a slow clock ends a delay early',
+    file: 'lib/extras/outbox/send.ts',
+    find: 'afterMs > 0 && !client.hasResponded',
+    replace: 'false',
+  },
+  {
+    name: 'outbox-rescheduled-twice',
+    realBug: 'a late copy of a correction brings back a message that was sent',
+    file: 'lib/extras/outbox/rows.ts',
+    find: ", condition: 'attribute_exists(pk)' };",
+    replace: ' };',
+  },
+  {
+    name: 'outbox-one-kind-of-sort-key',
+    realBug: "a writer's fast clock hides its message from the sweep",
+    file: 'lib/extras/outbox/rows.ts',
+    find: "sortPrefix(isTimed ? 'at' : 'asap', timeMs)",
+    replace: "sortPrefix('at', timeMs)",
+  },
+  {
+    name: 'outbox-note-revives-a-message',
+    realBug: 'the note of a failure brings back a dropped message, without its body',
+    file: 'lib/extras/outbox/rows.ts',
+    find: "    condition: 'attribute_exists(pk)',\n",
+    replace: '',
+  },
+  {
+    name: 'outbox-deleted-before-sending',
+    realBug: 'a crash of the relay, or a failing queue, loses a message',
+    file: 'lib/extras/outbox/relay.ts',
+    find: 'await this.#send(id, body);',
+    replace:
+      'await this.#table.write(deleteMessage(this.#table.client.table, key), () => undefined); await this.#send(id, body);',
+  },
+  {
+    name: 'outbox-timer-sent-by-the-stream',
+    realBug: 'a message with a time is sent right after its commit',
+    file: 'lib/extras/outbox/relay.ts',
+    find: '!isTimed && body !== undefined',
+    replace: 'body !== undefined',
+  },
+  {
+    name: 'outbox-timer-by-the-latest-time',
+    realBug: 'a message is sent when its time may have come, and not when it has',
+    file: 'lib/extras/outbox/relay.ts',
+    find: 'message.timeMs <= time.forVerdict().earliest',
+    replace: 'message.timeMs <= time.latest()',
+  },
+  {
+    name: 'outbox-sweep-without-grace',
+    realBug: 'the sweep and the stream both send a new message',
+    file: 'lib/extras/outbox/relay.ts',
+    find: '> GRACE_MS;',
+    replace: '>= 0;',
+  },
+  {
+    name: 'outbox-refusal-ends-the-sweep',
+    realBug: 'a page of refused messages keeps back all that follow',
+    file: 'lib/extras/outbox/relay.ts',
+    find: "return isRefusal(name) ? 'refused' : 'failed';",
+    replace: "return 'failed';",
+  },
+  {
+    name: 'outbox-refused-messages-first',
+    realBug: 'many refused messages use up the time of every sweep',
+    file: 'lib/extras/outbox/relay.ts',
+    find: '!(isRefusal(failure) && refused.add(id))',
+    replace: 'true',
+  },
+  {
+    name: 'outbox-refused-never-retried',
+    realBug: 'a refused message stays after its queue was repaired',
+    file: 'lib/extras/outbox/relay.ts',
+    find: 'if (refused.size > 0)',
+    replace: 'if (refused.size < 0)',
+  },
+  {
+    name: 'outbox-broken-queue-tried-in-full',
+    realBug: 'each sweep tries the whole backlog of a missing queue',
+    file: 'lib/extras/outbox/relay.ts',
+    find: 'outcomes.length > 0 && outcomes.every(',
+    replace: 'outcomes.length < 0 && outcomes.every(',
+  },
+  {
+    name: 'outbox-sweep-without-end',
+    realBug: 'a sweep of a long backlog is killed before it reports its age',
+    file: 'lib/extras/outbox/relay.ts',
+    find: 'BUDGET_MS = 40_000',
+    replace: 'BUDGET_MS = Infinity',
+  },
+] as const satisfies readonly Mutant[];
