@@ -7,6 +7,7 @@ import { HTTP } from './features/http.ts';
 import { MEETINGS } from './features/meetings.ts';
 import { NAMING } from './features/naming.ts';
 import { ONCE } from './features/once.ts';
+import { OUTBOX } from './features/outbox.ts';
 import { SCHEDULES } from './features/schedules.ts';
 import { SENTINEL } from './features/sentinel.ts';
 import { SHARING } from './features/sharing.ts';
@@ -23,6 +24,7 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   ...SENTINEL,
   ...NAMING,
   ...ONCE,
+  ...OUTBOX,
   ...SCHEDULES,
   ...SHARING,
   ...TRANSACTIONS,

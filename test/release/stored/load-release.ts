@@ -9,10 +9,13 @@ import { FORMAT_0_RELEASE } from './dump.ts';
 
 /** The entry points that store something. */
 const ENTRY_POINT =
-  /^\.(\/(config|group|http|local|naming|once|rate-limit|recipes|schedule|sharing|transaction))?$/;
+  /^\.(\/(config|group|http|local|naming|once|outbox|rate-limit|recipes|schedule|sharing|transaction))?$/;
 
 /** Where releases have had `runtimeOf`, which the sentinel needs. */
 const RUNTIMES = ['core/runtime/runtime', 'runtime/runtime', 'hold/runtime', 'runtime'];
+
+/** Releases up to 1.0.0-rc.25 lack it. */
+const RELAY = './functions/relay/router.ts';
 
 /** An earlier release has today's types, but lacks what is newer. */
 export interface LoadedRelease extends Library {
@@ -41,6 +44,7 @@ export function loadRelease(commit: string): LoadedRelease {
     `export { runtimeOf } from '${runtime}';`,
     "export { partsOf, serve } from './functions/sentinel/serve.ts';",
     "export const loadGarbageFunction = () => require('./functions/garbage/handler.ts');",
+    ...(existsSync(join(folder, RELAY)) ? [`export { Router } from '${RELAY}';`] : []),
   ];
   const contents = [...entryPoints, ...(version === FORMAT_0_RELEASE ? [] : functions)].join('\n');
   const outfile = join(folder, 'release.cjs');
