@@ -24,6 +24,7 @@ import { LockWorkload } from './workloads/lock.ts';
 import { MeetingsWorkload } from './workloads/meetings.ts';
 import { NamingWorkload } from './workloads/naming.ts';
 import { OnceWorkload } from './workloads/once.ts';
+import { OutboxWorkload } from './workloads/outbox/workload.ts';
 import { PartitionsWorkload } from './workloads/partitions.ts';
 import { PermitsWorkload } from './workloads/permits.ts';
 import { QuotaWorkload } from './workloads/quota.ts';
@@ -107,6 +108,7 @@ export const WORKLOADS = {
     return Object.assign(new Chosen(random), { adjustFaultProfile });
   },
   'few-sockets': (random) => withFewSockets(random, random.pick(QUEUEING)),
+  outbox: (random) => new OutboxWorkload(random),
   transactions: (random) => new TransactionsWorkload(random),
 } satisfies Readonly<Record<string, WorkloadFactory>>;
 

@@ -64,6 +64,10 @@ const PLANS: Readonly<Record<string, Plan>> = {
   'changing-count': { seeds: 3, operations: 600, traffic: { grants: 5, changes: 1 } },
   'changing-limit': { seeds: 4, operations: 600, traffic: { uses: 10 } },
   'sign-ups': { seeds: 3, operations: 600, facts: 10, traffic: { taken: 10 } },
+  outbox: {
+    ...{ seeds: 3, operations: 600, facts: 60 },
+    traffic: { timers: 20, copies: 5, swept: 40, replays: 2 },
+  },
   holdings: { seeds: 5, operations: 400, traffic: { grants: 20, adopted: 1, atOnce: 1 } },
   once: { seeds: 4, operations: 600, traffic: { runs: 8, results: 30, unstored: 1, seals: 1 } },
   cancel: { seeds: 4, operations: 600, traffic: { charges: 5, refunds: 3, cancelled: 3 } },

@@ -1,0 +1,226 @@
+import type { Holdfast } from '../../../../../lib/api/holdfast.ts';
+import type { SendOptions } from '../../../../../lib/api/outbox.ts';
+import { sleep } from '../../../../../lib/core/util/clock.ts';
+import { isHoldfastError } from '../../../../../lib/core/util/errors.ts';
+import { type ChangeRecord, type Send, SWEEP_MS } from '../../../../../lib/extras/outbox/relay.ts';
+import type { SeededRandom } from '../../../../../lib/testing/seeded-random.ts';
+import type { Transaction } from '../../../../../lib/transaction/index.ts';
+import type { SimulatedClient } from '../../client.ts';
+import { createHoldfast, loadRelease, transactions } from '../../releases.ts';
+import type { RowChange } from '../../table.ts';
+import type { CheckResult, Workload } from '../../workload.ts';
+import type { World } from '../../world.ts';
+import { Endings, NAMESPACE } from '../session.ts';
+import { Ledger, ORDERS, type Promised } from './ledger.ts';
+
+const OUTBOX = { namespace: NAMESPACE, name: 'steps' };
+const TABLES = { [ORDERS]: ['id'] } as const;
+const PRODUCERS = ['producer-1', 'producer-2', 'producer-3'];
+/** Two, because a slow sweep can overlap with the stream, and with the next sweep. */
+const RELAYS = ['relay-1', 'relay-2'];
+/** The relay knows the table's time only within this margin. */
+const CLOCK_MS = 10_000;
+const DELAY_MS_MAX = 90_000;
+const SOLD_OUT = new Error('sold out');
+
+/** How the stream and the queue behave while faults happen. */
+export interface Surroundings {
+  /** Share of the changes that the stream loses. */
+  readonly streamLoss: number;
+  readonly streamLagMsMax: number;
+  /** Share of the sends that fail, half of them after the queue has taken the message. */
+  readonly queueFailures: number;
+  /** Share of the messages that the queue refuses. It takes half of those once the faults end. */
+  readonly refusals: number;
+  /** Number of messages in a producer's first transaction. */
+  readonly burst: number;
+}
+
+/**
+ * Producers commit orders with messages and timers, in callbacks that conflict, throw, and are
+ * replayed. Relays move the messages, from a stream that loses and delays changes, to a queue that
+ * fails and refuses. All of them are killed. Exactly the committed messages must arrive, none early,
+ * and each within two sweeps once the faults have ended.
+ */
+export class OutboxWorkload implements Workload {
+  readonly clientNames = [...PRODUCERS, ...RELAYS];
+  readonly tables = TABLES;
+  readonly #random: SeededRandom;
+  readonly #surroundings: Surroundings;
+  readonly #ledger = new Ledger();
+  readonly #endings = new Endings();
+  readonly #traffic = { runs: 0, replays: 0, lostChanges: 0, swept: 0, refusals: 0 };
+  readonly #stream: ChangeRecord[] = [];
+  readonly #finished = new Set<string>();
+  #world: World | undefined;
+
+  constructor(random: SeededRandom, focus: Partial<Surroundings> = {}) {
+    this.#random = random;
+    this.#surroundings = {
+      streamLoss: random.pick([0, 0.3, 1]),
+      streamLagMsMax: random.pick([250, 40_000]),
+      queueFailures: random.pick([0, 0.1, 0.5]),
+      refusals: random.pick([0, 0.2]),
+      burst: random.pick([1, 30]),
+      ...focus,
+    };
+  }
+
+  async program(client: SimulatedClient, world: World): Promise<void> {
+    this.#world = world;
+    const { name: label, engine, clock, random } = client;
+    const options = {
+      engine,
+      clock,
+      random,
+      label,
+      namespace: NAMESPACE,
+      mode: 'service',
+    } as const;
+    const isProducer = PRODUCERS.includes(label);
+    const holdfast = createHoldfast(isProducer ? client : { release: 'current' }, options);
+    if (isProducer) {
+      await this.#produce(holdfast, client, world);
+      this.#finished.add(label);
+    } else {
+      await Promise.all([
+        this.#follow(holdfast, client, world),
+        this.#sweep(holdfast, client, world),
+      ]);
+    }
+    await holdfast.close();
+  }
+
+  onChange(change: RowChange): void {
+    const world = this.#world as World;
+    this.#ledger.onChange(change, world.clock.wallMs());
+    const NewImage = change.attributes;
+    if (change.table === ORDERS || NewImage === undefined) return;
+    const { streamLoss, streamLagMsMax } = this.#surroundings;
+    if (this.#random.chance(streamLoss)) {
+      this.#traffic.lostChanges += 1;
+      return;
+    }
+    const record = { eventName: change.before ? 'MODIFY' : 'INSERT', dynamodb: { NewImage } };
+    world.clock.startTimer(this.#random.between(0, streamLagMsMax), () =>
+      this.#stream.push(record),
+    );
+  }
+
+  check(): readonly CheckResult[] {
+    return [{ name: 'messages', verdict: this.#ledger.verdict }];
+  }
+
+  traffic(): Readonly<Record<string, number>> {
+    return { ...this.#traffic, ...this.#ledger.traffic, ...this.#endings.counts };
+  }
+
+  async #produce(holdfast: Holdfast, client: SimulatedClient, world: World): Promise<void> {
+    const { random, name, incarnation } = client;
+    const shop = transactions(holdfast, { tables: TABLES });
+    for (let count = 0; world.phase !== 'ending'; count += 1) {
+      // A restarted producer repeats its earlier keys, and sometimes a producer repeats its last.
+      const id = `${name}/${random.chance(0.2) ? Math.max(0, count - 1) : count}/${incarnation >> 1}`;
+      const drawn =
+        count === 0 && incarnation === 1 ? this.#surroundings.burst : random.integer(1, 3);
+      // The previous release has no outbox, so its producers only compete for the total.
+      const size = client.isPrevious ? 0 : drawn;
+      if (random.chance(0.1)) world.nemesis.aim('crash', client, 100);
+      try {
+        const order = (tx: Transaction) => this.#order(tx, { holdfast, random, id, size });
+        const { isReplay } = await shop.transact(order, { key: `order/${id}` });
+        if (isReplay) this.#traffic.replays += 1;
+      } catch (error) {
+        const isLate = isHoldfastError(error, 'transaction-timeout');
+        if (error !== SOLD_OUT && !isLate) this.#endings.expect(error);
+      }
+      await sleep(client.clock, random.pick([0, 2_000, 15_000]));
+    }
+  }
+
+  async #order(
+    tx: Transaction,
+    {
+      holdfast,
+      random,
+      id,
+      size,
+    }: { holdfast: Holdfast; random: SeededRandom; id: string; size: number },
+  ): Promise<void> {
+    const run = ++this.#traffic.runs;
+    // The total makes callbacks run again. Its read also tells a new process the table's time.
+    const hasRead = random.chance(0.7);
+    if (hasRead) {
+      const total = await tx.get<{ sum: number }>(ORDERS, { id: 'total' });
+      tx.put(ORDERS, { id: 'total', sum: (total?.sum ?? 0) + 1 });
+    }
+    const promises = Array.from({ length: size }, (_, part): Promised => {
+      const isRefused = random.chance(this.#surroundings.refusals);
+      const message = { run, part, queue: isRefused ? random.pick(['never', 'later']) : 'now' };
+      const afterMs = random.integer(1, DELAY_MS_MAX);
+      const dueMs = Math.floor((this.#world as World).clock.wallMs()) + afterMs;
+      const timer = hasRead ? { afterMs } : { at: new Date(dueMs) };
+      const options: SendOptions | undefined = random.chance(0.3) ? timer : undefined;
+      const notBeforeMs = options === undefined ? 0 : dueMs;
+      const steps = loadRelease('current').outbox(holdfast, OUTBOX.name);
+      return { id: steps.send(tx, message, options), body: JSON.stringify(message), notBeforeMs };
+    });
+    if (random.chance(0.15)) throw SOLD_OUT;
+    tx.put(ORDERS, { id, promises: JSON.stringify(promises) });
+  }
+
+  /** A relay that is killed loses the changes that it has taken, because the stream has no retries. */
+  async #follow(holdfast: Holdfast, client: SimulatedClient, world: World): Promise<void> {
+    const { newMessages, runtimeOf, sendAtOnce } = loadRelease('current');
+    while (world.phase !== 'ending') {
+      await sleep(client.clock, 1_000);
+      const messages = newMessages(this.#stream.splice(0));
+      await sendAtOnce(runtimeOf(holdfast), messages, this.#senderOf(client, world));
+    }
+  }
+
+  /** One sweep may leave a young message to the stream, so the end waits for two. */
+  async #sweep(holdfast: Holdfast, client: SimulatedClient, world: World): Promise<void> {
+    const { runtimeOf, sweepOutbox } = loadRelease('current');
+    const starts: number[] = [];
+    const isOver = () =>
+      this.#finished.size === PRODUCERS.length &&
+      starts.filter((startMs) => startMs > this.#ledger.lastDueMs + CLOCK_MS).length >= 2;
+    while (!isOver()) {
+      await sleep(
+        client.clock,
+        world.phase === 'faulty' ? client.random.between(0, SWEEP_MS) : SWEEP_MS,
+      );
+      if (world.phase === 'ending') starts.push(world.clock.wallMs());
+      const { sent } = await sweepOutbox(
+        runtimeOf(holdfast),
+        OUTBOX,
+        this.#senderOf(client, world),
+      );
+      this.#traffic.swept += sent;
+    }
+    this.#ledger.requireAllSent((body) => body.includes('never'));
+  }
+
+  #senderOf(client: SimulatedClient, world: World): Send {
+    const { clock, random } = client;
+    const mayFail = () => {
+      const fails = world.phase === 'faulty' && random.chance(this.#surroundings.queueFailures / 2);
+      if (fails) throw new Error('SQS is unavailable');
+    };
+    return async (id, body) => {
+      if (random.chance(0.02)) world.nemesis.aim('crash', client, 100);
+      await sleep(clock, random.between(1, 50));
+      mayFail();
+      if (body.includes('never') || (body.includes('later') && world.phase === 'faulty')) {
+        this.#traffic.refusals += 1;
+        throw Object.assign(new Error('the message is too large'), {
+          name: 'InvalidParameterValue',
+        });
+      }
+      this.#ledger.onSent(id, body, world.clock.wallMs());
+      await sleep(clock, random.between(1, 50));
+      mayFail();
+    };
+  }
+}
