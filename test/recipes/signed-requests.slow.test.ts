@@ -1,4 +1,4 @@
-/** The tutorials' `curl` commands in a shell, with stand-ins for the programs that they run. */
+/** The ticket shop's `curl` commands in a shell, with stand-ins for the programs that they run. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { codeBlocks } from '../release/package/markdown.ts';
@@ -19,11 +19,9 @@ async function tokenArguments(commands: string, token: string): Promise<string[]
   return calls.map((call) => call.split('\t').filter((word) => word.includes(HEADER)));
 }
 
-describe.each([
-  ['docs/recipes/sell-a-seat.md', 1],
-  ['examples/serverless/README.md', 3],
-])('the signed requests of %s', (path, count) => {
-  const page = readFileSync(path, 'utf8');
+describe('the signed requests of the ticket shop', () => {
+  const count = 4;
+  const page = readFileSync('examples/serverless/README.md', 'utf8');
   const commands = codeBlocks(page)
     .filter(({ language, code }) => language === 'sh' && code.includes('--aws-sigv4'))
     .map(({ code }) => code)

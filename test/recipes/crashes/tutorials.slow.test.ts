@@ -1,4 +1,4 @@
-/** The tutorials' functions. `inherited.slow.test.ts` has the first version of "Sell a seat". */
+/** The tutorials' functions. */
 import { expect } from 'vitest';
 import { config } from '../../../lib/config/index.ts';
 import { readBlock } from '../blocks.ts';

@@ -10,7 +10,6 @@ import { describeDeclarations } from './declarations-cases.ts';
 import { describeAnnoyances, describeExamples, describeOutputs } from './examples-cases.ts';
 import { brokenLinks, readIfAny } from './markdown.ts';
 import { describeSchemaLibraries } from './schema-libraries-cases.ts';
-import { describeSellASeat } from './sell-a-seat-cases.ts';
 import { describeShopSettings } from './shop-settings-cases.ts';
 
 /**
@@ -214,7 +213,6 @@ describe('the package', () => {
   describeDeclarations(() => consumer);
   describeSchemaLibraries(() => consumer);
   describeExamples(() => consumer);
-  describeSellASeat(() => consumer);
   describeShopSettings(() => consumer);
   describeAnnoyances(() => consumer);
   describeOutputs(() => consumer);

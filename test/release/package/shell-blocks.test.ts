@@ -7,7 +7,6 @@ const FIRST_STEPS = [
   'README.md',
   'docs/start/install.md',
   'docs/start/cdk-app.md',
-  'docs/recipes/sell-a-seat.md',
   'docs/start/first-hour.md',
 ];
 

@@ -1,0 +1,200 @@
+/** "Pay for an order" in virtual time. `crashes/pay-for-an-order.slow.test.ts` has its crash tests. */
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
+import { sleep } from '../../lib/core/util/clock.ts';
+import { SeededRandom, type VirtualHandler, VirtualTable } from '../../lib/testing/index.ts';
+import { transactions } from '../../lib/transaction/index.ts';
+import { captureWarnings } from '../support/stage/warnings.ts';
+import { type Edit, findRecipe } from './load.ts';
+import {
+  cancel,
+  findImbalances,
+  type Order,
+  Provider,
+  pay,
+  reserve,
+  STOCK,
+  type Step,
+  TABLES,
+} from './orders.ts';
+
+const MINUTE_MS = 60_000;
+
+type Handler = VirtualHandler<unknown, { statusCode: number; body: string }>;
+
+interface Options {
+  readonly edit?: Edit | undefined;
+  readonly seed?: number;
+  /** Called at each request to the table, and each time that a provider has acted. */
+  readonly onStep?: (() => void) | undefined;
+}
+
+/** Deploys the printed functions. Every message arrives twice, and a provider takes a second. */
+async function openShop({ edit, seed = 1, onStep }: Options = {}) {
+  captureWarnings();
+  const log = vi.spyOn(console, 'error').mockImplementation(() => {});
+  onTestFinished(() => log.mockRestore());
+  const table = new VirtualTable({ tables: TABLES, seed, onRequest: onStep });
+  const provider = new Provider();
+  let orderCount = 0;
+  const crypto = { randomUUID: () => `order-${++orderCount}` };
+  const deploy = (name: string) => {
+    const recipe = findRecipe<Handler>([name, 'decide', 'move'], edit);
+    return table.function(
+      name,
+      (environment) => {
+        const callProvider = async (step: Step, key: string) => {
+          await environment.sleep(500);
+          const charge = provider.call(step, key);
+          onStep?.();
+          await environment.sleep(500);
+          return charge;
+        };
+        return recipe({ holdfast: environment.holdfast, callProvider }, { 'node:crypto': crypto });
+      },
+      { timeoutMs: 10_000 },
+    );
+  };
+  const [api, worker] = [deploy('api'), deploy('worker')];
+  table.addOutbox('steps', { handler: worker, deliverTwice: true });
+  const shop = transactions(table.process('owner').holdfast, { tables: TABLES });
+  await table.clock.run(
+    shop.transact((tx) => tx.put('stock', { sku: 'tea', left: STOCK, cents: 100 })),
+  );
+
+  /** Lets every timer and retry happen, and returns what is left. */
+  async function close() {
+    await table.clock.advance(30 * MINUTE_MS);
+    const ids = Array.from({ length: orderCount }, (_, index) => `order-${index + 1}`);
+    const reading = shop.transact(async (tx) => ({
+      left: Number((await tx.get('stock', { sku: 'tea' }))?.left),
+      all: await Promise.all(ids.map((id) => tx.get<Order>('orders', { id }))),
+    }));
+    const { left, all } = (await table.clock.run(reading)).value;
+    const orders = all.filter((order) => order !== undefined);
+    const states = orders.map(({ state }) => state);
+    return { states, steps: provider.steps, imbalances: findImbalances(orders, left, provider) };
+  }
+  const call = (event: object) => table.clock.run(api.invoke(event));
+  return { table, api, worker, call, close };
+}
+
+describe('an order', () => {
+  test('is charged once from two tabs, and gets one receipt', async () => {
+    const play = async (edit?: Edit) => {
+      const { table, api, call, close } = await openShop({ edit });
+      const { body: id } = await call(reserve());
+      const tabs = await table.clock.run(Promise.all([api.invoke(pay(id)), api.invoke(pay(id))]));
+      return { statuses: tabs.map(({ statusCode }) => statusCode).sort(), ...(await close()) };
+    };
+    expect(await play()).toEqual({
+      statuses: [202, 409],
+      states: ['paid'],
+      steps: ['charge', 'email'],
+      imbalances: [],
+    });
+    const unchecked = await play({ find: "order.state === 'reserved' && card", replace: 'card' });
+    expect(unchecked.statuses).toEqual([202, 202]);
+  });
+
+  test.each([
+    ['before', 0],
+    ['during', 1_000],
+    ['after', MINUTE_MS],
+  ])('that is canceled %s the charge is refunded once', async (when, delayMs) => {
+    const { table, call, close } = await openShop();
+    const { body: id } = await call(reserve());
+    await call(pay(id));
+    await table.clock.advance(delayMs);
+    expect((await call(cancel(id))).statusCode).toBe(202);
+    expect((await call(cancel(id))).statusCode).toBe(409);
+    const steps = when === 'after' ? ['charge', 'email', 'refund'] : ['charge', 'refund'];
+    expect(await close()).toEqual({ states: ['canceled'], steps, imbalances: [] });
+  });
+
+  test('expires after 15 minutes, and can no longer be paid', async () => {
+    const { table, call, close } = await openShop();
+    const [early, late] = [await call(reserve()), await call(reserve())];
+    await table.clock.advance(15 * MINUTE_MS - 1_000);
+    expect((await call(pay(early.body))).statusCode).toBe(202);
+    await table.clock.advance(1.5 * MINUTE_MS);
+    expect(await call(pay(late.body))).toMatchObject({ statusCode: 409, body: 'expired' });
+    expect(await close()).toMatchObject({ states: ['paid', 'expired'], imbalances: [] });
+  });
+
+  test('with a declined card gives its item back', async () => {
+    const { call, close } = await openShop();
+    await call(pay((await call(reserve())).body, 'bad'));
+    expect(await close()).toEqual({ states: ['declined'], steps: [], imbalances: [] });
+  });
+
+  test('is hidden from other customers', async () => {
+    const { call } = await openShop();
+    const { body: id } = await call(reserve());
+    expect((await call(cancel(id, 'eve'))).statusCode).toBe(404);
+  });
+});
+
+describe('ten customers, while both functions are killed at random', () => {
+  const SEEDS = [1, 2, 3];
+
+  async function storm(seed: number, edit?: Edit) {
+    const random = new SeededRandom(seed);
+    let kill: (() => void) | undefined;
+    let kills = 0;
+    const { table, api, worker, close } = await openShop({ edit, seed, onStep: () => kill?.() });
+    kill = () => {
+      if (!random.chance(0.05)) return;
+      kills += 1;
+      random.pick([api, worker]).kill();
+    };
+    const pause = (msMax: number) => sleep(table.clock, random.between(0, msMax));
+    // No customer retries, so a message is all that finishes the work of a killed request.
+    const send = (msMax: number, event: object) =>
+      pause(msMax)
+        .then(() => api.invoke(event))
+        .catch(() => undefined);
+    const visit = async (number: number) => {
+      const response = await send(5_000, reserve());
+      if (response?.statusCode !== 201 || number % 5 === 0) return;
+      // Some pay while their reservation expires.
+      if (number % 4 === 0) await sleep(table.clock, 15 * MINUTE_MS + random.between(0, MINUTE_MS));
+      const card = number === 3 ? 'bad' : 'good';
+      const tabs = [pay(response.body, card), pay(response.body, card)].map((each) =>
+        send(100, each),
+      );
+      await Promise.all([...tabs, number % 3 === 1 && send(3_000, cancel(response.body))]);
+    };
+    await table.clock.run(Promise.all(Array.from({ length: 10 }, (_, number) => visit(number))));
+    await table.clock.advance(2 * MINUTE_MS);
+    kill = undefined;
+    return { kills, ...(await close()) };
+  }
+
+  test.each(SEEDS)('keep money and stock exact, with seed %i', async (seed) => {
+    const { imbalances, kills, steps } = await storm(seed);
+    expect(imbalances).toEqual([]);
+    expect(kills).toBeGreaterThan(0);
+    expect(steps).toContain('charge');
+  });
+
+  test.each([
+    [
+      'without the key for the provider',
+      { find: 'callProvider(message, key,', replace: 'callProvider(message, randomUUID(),' },
+      /[2-9] (charges|emails|refunds)/,
+    ],
+    [
+      'without the refund of a charge that comes after the cancellation',
+      {
+        find: 'if (charge) steps.send',
+        replace: "if (charge && order?.state === 'paying') steps.send",
+      },
+      /canceled, with 1 charges, 0 refunds/,
+    ],
+  ])("don't %s", async (_, edit, harm) => {
+    for (let seed = 1; seed <= 20; seed += 1) {
+      if (harm.test((await storm(seed, edit)).imbalances.join())) return;
+    }
+    expect.fail('no seed shows the harm');
+  });
+});
