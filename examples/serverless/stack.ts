@@ -3,7 +3,7 @@ import { AttributeType, TableV2 } from 'aws-cdk-lib/aws-dynamodb';
 import { Runtime } from 'aws-cdk-lib/aws-lambda';
 import { SqsEventSource } from 'aws-cdk-lib/aws-lambda-event-sources';
 import { NodejsFunction } from 'aws-cdk-lib/aws-lambda-nodejs';
-import { DeduplicationScope, FifoThroughputLimit, Queue } from 'aws-cdk-lib/aws-sqs';
+import { Queue } from 'aws-cdk-lib/aws-sqs';
 import { type ConnectOptions, Holdfast } from 'holdfast/infra';
 
 const stack = new Stack(new App(), 'Shop');
@@ -11,11 +11,7 @@ const stack = new Stack(new App(), 'Shop');
 const temporary = { removalPolicy: RemovalPolicy.DESTROY, deletionProtection: false };
 const partitionKey = { name: 'id', type: AttributeType.STRING };
 const table = new TableV2(stack, 'Data', { partitionKey, ...temporary });
-const queue = new Queue(stack, 'Placed', {
-  visibilityTimeout: Duration.minutes(3),
-  deadLetterQueue: { queue: new Queue(stack, 'Failed'), maxReceiveCount: 5 },
-});
-const parts = { fanOut: true };
+const parts = { fanOut: true, alarms: true };
 const coordination = new Holdfast(stack, 'Coordination', { ...parts, ...temporary });
 
 function createFunction(name: string, options: ConnectOptions = {}): NodejsFunction {
@@ -24,7 +20,7 @@ function createFunction(name: string, options: ConnectOptions = {}): NodejsFunct
     runtime: Runtime.NODEJS_26_X,
     memorySize: 512,
     timeout: Duration.seconds(30),
-    environment: { DATA_TABLE: table.tableName, QUEUE_URL: queue.queueUrl },
+    environment: { DATA_TABLE: table.tableName },
   });
   table.grantReadWriteData(fn);
   coordination.connect(fn, options);
@@ -32,31 +28,30 @@ function createFunction(name: string, options: ConnectOptions = {}): NodejsFunct
 }
 
 const orders = createFunction('orders');
-queue.grantSendMessages(orders);
-const source = new SqsEventSource(queue, { reportBatchItemFailures: true });
-createFunction('worker', { reportingQueues: [queue] }).addEventSource(source);
+coordination.addOutbox('steps', { handler: createFunction('worker') });
 coordination.subscribe(createFunction('changes'), {
   names: ['settings', 'printers'],
   namespaces: ['default'],
 });
 
-// The path for a rush: bookings wait in a FIFO queue, and the seller commits ten at a time.
+// The path for a rush has a queue of its own, so that few sellers take large batches from it.
+const retentionPeriod = Duration.days(14);
 const requested = new Queue(stack, 'Requested', {
-  fifo: true,
-  contentBasedDeduplication: true,
-  // High throughput. Without both, all shows together get 300 bookings a second.
-  deduplicationScope: DeduplicationScope.MESSAGE_GROUP,
-  fifoThroughputLimit: FifoThroughputLimit.PER_MESSAGE_GROUP_ID,
+  retentionPeriod,
   visibilityTimeout: Duration.minutes(3),
   deadLetterQueue: {
-    queue: new Queue(stack, 'Undecided', { fifo: true, retentionPeriod: Duration.days(14) }),
+    queue: new Queue(stack, 'Undecided', { retentionPeriod }),
     maxReceiveCount: 5,
   },
 });
+coordination.addOutbox('bookings', { queue: requested });
 const bookings = createFunction('bookings');
-bookings.addEnvironment('BOOKINGS_QUEUE_URL', requested.queueUrl);
-requested.grantSendMessages(bookings);
-const batches = new SqsEventSource(requested, { batchSize: 10, reportBatchItemFailures: true });
+const batches = new SqsEventSource(requested, {
+  batchSize: 100,
+  maxBatchingWindow: Duration.seconds(1),
+  maxConcurrency: 2,
+  reportBatchItemFailures: true,
+});
 createFunction('seller', { reportingQueues: [requested] }).addEventSource(batches);
 
 new CfnOutput(stack, 'Url', { value: orders.addFunctionUrl().url });

@@ -10,15 +10,10 @@ import { captureWarnings } from '../support/stage/warnings.ts';
 import { applyEdit, type Edit, evaluate } from './load.ts';
 
 const FOLDER = 'examples/serverless/src';
-/** The function reaches DynamoDB only through Holdfast, and no test here reads its queue. */
+/** The function reaches DynamoDB only through Holdfast. */
 const UNUSED_CLIENTS = {
   '@aws-sdk/client-dynamodb': { DynamoDBClient: class {} },
   '@aws-sdk/lib-dynamodb': { DynamoDBDocument: { from() {} } },
-  '@aws-sdk/client-sqs': {
-    SQS: class {
-      sendMessage() {}
-    },
-  },
 };
 
 type Handler = (request: object) => Promise<{ statusCode: number; body: string }>;

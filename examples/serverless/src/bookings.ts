@@ -1,39 +1,41 @@
 import type { LambdaFunctionURLEventWithIAMAuthorizer as Request } from 'aws-lambda';
+import type { Transaction } from 'holdfast/transaction';
 import * as v from 'valibot';
-import { BAD_KEY, BUSY, IdempotencyKey, respond } from './http.ts';
-import { Booking, isThrottled, sendToSeller } from './queue.ts';
-import { documents, TableName } from './shop.ts';
+import { respond } from './http.ts';
+import { Booking, bookings } from './messages.ts';
+import { documents, holdfast, shop, TableName } from './shop.ts';
 
+const Key = v.pipe(v.string(), v.regex(/^[ -~]{1,100}$/));
 const Body = v.pipe(v.string(), v.parseJson(), v.omit(Booking, ['id']));
 
-export const handler = (request: Request) => serveBooking(request, sendToSeller);
-
-/** POST queues a booking, and GET with the same `Idempotency-Key` looks up its result. */
-export async function serveBooking(request: Request, enqueue: (booking: Booking) => Promise<void>) {
+/** POST queues a booking, and GET with the same `Idempotency-Key` looks up its status. */
+export const handler = holdfast.handler(async (request: Request) => {
   const requestId = request.headers['idempotency-key'];
-  if (!v.is(IdempotencyKey, requestId)) return BAD_KEY;
+  if (!v.is(Key, requestId))
+    return respond(400, 'send an Idempotency-Key of 1 to 100 ASCII characters');
   const { authorizer, http } = request.requestContext;
   // With the customer in the id, no customer can see another's booking.
   const id = JSON.stringify(['booking', authorizer.iam.userId, requestId]);
-  const result = await lookUp(id);
-  if (http.method === 'GET') return result ? respond(200, result) : respond(404, 'no result yet');
-
+  if (http.method === 'GET') {
+    const { Item } = await documents.get({ TableName, Key: { id }, ConsistentRead: true });
+    return Item ? describe(Item) : respond(404, 'no such booking');
+  }
   const body = v.safeParse(Body, request.body);
   if (!body.success) return respond(400, 'send JSON such as {"show":"gala","seats":2}');
-  const { show, seats } = body.output;
-  if (result?.show === show && result.seats === seats) return respond(200, result);
-  if (result) return respond(422, 'this Idempotency-Key belongs to another booking');
-  try {
-    await enqueue(v.parse(Booking, { id, show, seats }));
-    return respond(202, 'queued');
-  } catch (error) {
-    if (isThrottled(error)) return BUSY;
-    throw error;
-  }
+  return (await shop.transact((tx) => enqueue(tx, { id, ...body.output }))).value;
+});
+
+/** Touches no item that another buyer needs, so any number of these commit side by side. */
+async function enqueue(tx: Transaction, booking: Booking) {
+  const known = await tx.get(TableName, { id: booking.id });
+  if (known?.show === booking.show && known.seats === booking.seats) return describe(known);
+  if (known) return respond(422, 'this Idempotency-Key belongs to another booking');
+  const queued = { ...booking, status: 'queued' };
+  tx.put(TableName, queued);
+  bookings.send(tx, booking);
+  return describe(queued);
 }
 
-/** Don't poll with `shop.outcome()`: it makes a commit that is under way start over. */
-async function lookUp(id: string) {
-  const { Item } = await documents.get({ TableName, Key: { id }, ConsistentRead: true });
-  return Item && { show: Item.show, seats: Item.seats, status: Item.status };
+function describe({ show, seats, status }: Readonly<Record<string, unknown>>) {
+  return respond(status === 'queued' ? 202 : 200, { show, seats, status });
 }

@@ -2,6 +2,7 @@ import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { DynamoDBDocument } from '@aws-sdk/lib-dynamodb';
 import { Holdfast } from 'holdfast';
 import { config } from 'holdfast/config';
+import { transactions } from 'holdfast/transaction';
 import { Settings } from './schemas.ts';
 
 export const TableName = process.env.DATA_TABLE as string;
@@ -11,6 +12,7 @@ export const timeLimit = () => ({ abortSignal: AbortSignal.timeout(5_000) });
 
 // `coordination.connect` has put the table and the namespace into the environment.
 export const holdfast = new Holdfast();
+export const shop = transactions(holdfast, { tables: { [TableName]: ['id'] } });
 
 export const settings = config(holdfast, 'settings', {
   schema: Settings,

@@ -1,19 +1,30 @@
-import { consumeInTransaction } from 'holdfast/sqs';
-import { type Transaction, transactions } from 'holdfast/transaction';
-import { Order } from './queue.ts';
-import { holdfast, TableName } from './shop.ts';
+import { consumeOnce } from 'holdfast/sqs';
+import type { Transaction } from 'holdfast/transaction';
+import { Step, steps } from './messages.ts';
+import { keyOf, move, type Order } from './order.ts';
+import { callProvider } from './provider.ts';
+import { holdfast, shop, TableName } from './shop.ts';
 
-type Invoice = { entries: Record<number, number> };
-
-const shop = transactions(holdfast, { tables: { [TableName]: ['id'] } });
-
-/** Adds each order to its customer's invoice once, however often the API or SQS repeats it. */
+/** Takes each step of an order: calls its provider, and then records the answer exactly once. */
 export const handler = holdfast.handler(
-  consumeInTransaction(shop, 'bill', bill, { schema: Order, id: (order) => order.number }),
+  consumeOnce(
+    holdfast,
+    'steps',
+    async (message, hold, key) =>
+      message.step === 'expire' ? undefined : callProvider(message, key, hold.signal),
+    { schema: Step, transactions: shop, commit: record },
+  ),
 );
 
-async function bill(tx: Transaction, { number, customer, seats }: Order): Promise<void> {
-  const id = `invoice/${customer}`;
-  const invoice = await tx.get<Invoice>(TableName, { id });
-  tx.put(TableName, { ...invoice, id, entries: { ...invoice?.entries, [number]: seats } });
+async function record(tx: Transaction, { step, number }: Step, charge: string | undefined) {
+  if (step === 'email' || step === 'refund') return;
+  const order = await tx.get<Order>(TableName, keyOf(number));
+  if (step === 'expire' && order?.state === 'reserved') move(tx, order, 'expired');
+  if (step === 'charge' && order?.state === 'paying') {
+    move(tx, order, charge ? 'paid' : 'declined', charge);
+    if (charge) steps.send(tx, { step: 'email', number });
+  } else if (charge) {
+    // The customer has canceled during the charge.
+    steps.send(tx, { step: 'refund', number, charge });
+  }
 }

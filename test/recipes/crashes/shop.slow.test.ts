@@ -1,5 +1,4 @@
-/** The ticket shop's functions. `inherited.slow.test.ts` runs the shop's own test of its orders. */
-import { createHash } from 'node:crypto';
+/** The ticket shop's functions. `inherited.slow.test.ts` runs the shop's own test of its orders and its worker. */
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
 import { config } from '../../../lib/config/index.ts';
@@ -15,27 +14,6 @@ const readFunction = (name: string) => ({
 });
 const publish = () => config(stack.holdfast, 'settings').publish({ ordersPerHour: 5, seats: 50 });
 
-describeProgram(stack, "the shop's worker, which bills each order once", {
-  ...readFunction('worker'),
-  events: [1, 2].map((number) => sqsEvent([{ number, customer: 'ada', seats: number + 2 }])),
-  async check() {
-    expect(
-      (await scan('data')).map(({ entries }) => entries),
-      'both orders',
-    ).toEqual([{ 1: 3, 2: 4 }]);
-  },
-  survivesLateWrites: true,
-  controls: [
-    {
-      title: 'if it forgets the earlier entries',
-      find: '...invoice?.entries,',
-      replace: '',
-      fault: 'none',
-      violation: 'both orders',
-    },
-  ],
-});
-
 describeProgram(stack, "the shop's subscriber, which shows the published seats", {
   ...readFunction('changes'),
   events: await recordEvents(publish),
@@ -45,18 +23,10 @@ describeProgram(stack, "the shop's subscriber, which shows the published seats",
   },
 });
 
-/** The queue drops a message whose content it has seen. */
-const queued = new Set<string>();
+const queue = await stack.addOutbox('bookings');
 
 describeProgram(stack, "the shop's API, which queues one booking for a request", {
   ...readFunction('bookings'),
-  env: (url) => ({ AWS_ENDPOINT_URL_SQS: url, BOOKINGS_QUEUE_URL: `${url}/requested.fifo` }),
-  services: {
-    SendMessage({ MessageBody }: { MessageBody: string }) {
-      queued.add(MessageBody);
-      return { MD5OfMessageBody: createHash('md5').update(MessageBody).digest('hex') };
-    },
-  },
   events: [
     {
       headers: { 'idempotency-key': 'a' },
@@ -64,27 +34,26 @@ describeProgram(stack, "the shop's API, which queues one booking for a request",
       body: '{"show":"gala","seats":2}',
     },
   ],
-  setup: () => queued.clear(),
   check(responses) {
     expect(responses).toMatchObject([{ statusCode: 202 }]);
-    expect(Array.from(queued, (body) => JSON.parse(body))).toEqual([
+    expect(queue.sent.map(({ message }) => message)).toEqual([
       { id: '["booking","ada","a"]', show: 'gala', seats: 2 },
     ]);
   },
 });
 
+const BOOKINGS = [
+  { id: 'ada', show: 'gala', seats: 2 },
+  { id: 'bob', show: 'gala', seats: 6 },
+];
+
 describeProgram(stack, "the shop's seller, which decides each booking once", {
   ...readFunction('seller'),
-  events: [
-    sqsEvent(
-      [
-        { id: 'ada', show: 'gala', seats: 2 },
-        { id: 'bob', show: 'gala', seats: 4 },
-      ],
-      { group: 'gala' },
-    ),
-  ],
-  setup: () => put('data', { id: 'show/gala', left: 5 }),
+  events: [sqsEvent(BOOKINGS, { id: ({ id }) => id })],
+  async setup() {
+    await put('data', { id: 'show/gala', left: 5 });
+    for (const booking of BOOKINGS) await put('data', { ...booking, status: 'queued' });
+  },
   async check(responses) {
     expect(responses).toEqual([{ batchItemFailures: [] }]);
     expect(await scan('data')).toMatchObject([

@@ -78,9 +78,9 @@ async function installExample(): Promise<void> {
   cpSync('test/stack/deploy/app', join(example.folder, 'app'), { recursive: true });
   cpSync('tools/verify-aws/app/client.ts', join(example.folder, 'app/client.ts'));
   // Part of Lambda's runtime, like the example's other clients.
-  const clients = (['@aws-sdk/client-cloudwatch', '@aws-sdk/client-eventbridge'] as const).map(
-    (name) => `${name}@${manifest.devDependencies[name]}`,
-  );
+  const clients = (
+    ['@aws-sdk/client-cloudwatch', '@aws-sdk/client-eventbridge', '@aws-sdk/client-sqs'] as const
+  ).map((name) => `${name}@${manifest.devDependencies[name]}`);
   await example.install(tarball, EVALUATOR, ...clients);
 }
 

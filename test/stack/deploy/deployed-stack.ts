@@ -163,7 +163,7 @@ export class DeployedStack implements AsyncDisposable {
     this.#pollers.push(async () => {
       const { Messages = [] } = await sqs.receiveMessage({
         QueueUrl,
-        MaxNumberOfMessages: BatchSize,
+        MaxNumberOfMessages: Math.min(BatchSize, 10),
         MessageSystemAttributeNames: ['All'],
       });
       if (Messages.length === 0) return;

@@ -20,14 +20,23 @@ export async function runShop(stack: DeployedStack): Promise<void> {
       assert.deepEqual(Item?.[attribute], expected);
     });
   const orders = stack.function('orders');
-  const order = async (key: string, seats: number, userId = 'ada') => {
+  const call = async (
+    method: string,
+    rawPath: string,
+    key: string,
+    body: object,
+    userId = 'ada',
+  ) => {
     const { statusCode } = await orders.invoke<{ statusCode: number }>({
+      rawPath,
       headers: { 'idempotency-key': key },
-      body: JSON.stringify({ seats }),
-      requestContext: { http: { method: 'POST' }, authorizer: { iam: { userId } } },
+      body: JSON.stringify(body),
+      requestContext: { http: { method }, authorizer: { iam: { userId } } },
     });
     return statusCode;
   };
+  const order = (key: string, seats: number, userId?: string) =>
+    call('POST', '/', key, { seats }, userId);
 
   await config(operator, 'settings').publish({ ordersPerHour: 5, seats: 10 });
   await untilItem('status', 'seats', 10);
@@ -36,9 +45,8 @@ export async function runShop(stack: DeployedStack): Promise<void> {
   await printer.leave();
   await untilItem('status', 'printers', []);
 
-  const sqs = new SQS(clientConfig);
-  const QueueUrl = stack.nameOf('SQS::Queue', 'Placed');
-  await sqs.sendMessage({ QueueUrl, MessageBody: 'not an order' });
+  // The first sweep tells the relay the queue of each outbox.
+  await stack.fireSchedules('rate(1 minute)');
   assert.equal(await order('a', 0), 400);
   assert.equal(await order('a', 2), 201);
   assert.equal(await order('a', 2), 201);
@@ -46,9 +54,10 @@ export async function runShop(stack: DeployedStack): Promise<void> {
   assert.equal(await order('b', 9), 409);
   assert.equal(await order('c', 3), 201);
   assert.equal(await order('d', 1), 429);
-  await untilItem('invoice/ada', 'entries', { 1: 2, 2: 3 });
-  const { Attributes } = await sqs.getQueueAttributes({ QueueUrl, AttributeNames: ['All'] });
-  assert.equal(Attributes?.ApproximateNumberOfMessagesNotVisible, '1', 'only the bad one stays');
+  assert.equal(await call('PUT', '/1', 'e', { card: 'good' }), 202);
+  assert.equal(await call('PUT', '/2', 'f', { card: 'declined' }), 202);
+  await untilItem('order/1', 'state', 'paid');
+  await untilItem('sales', 'sold', 2);
 
   await documents.put({ TableName, Item: { id: 'show/gala', left: 3 } });
   await bookThreeSeats(stack);
@@ -62,7 +71,7 @@ export async function runShop(stack: DeployedStack): Promise<void> {
   assert.match(denied.splice(0).join(), /dynamodb:UpdateItem/);
 }
 
-/** Sends bookings through the FIFO queue, and looks up their results. */
+/** Sends bookings through the shop's own queue, and looks up their results. */
 async function bookThreeSeats(stack: DeployedStack): Promise<void> {
   const call = (method: string, userId: string, seats?: number) =>
     stack.function('bookings').invoke<{ statusCode: number; body: string }>({
@@ -73,7 +82,7 @@ async function bookThreeSeats(stack: DeployedStack): Promise<void> {
   const buyers = [
     ['ada', 2, 'booked'],
     ['ada', 2, 'booked'],
-    ['bob', 2, 'sold out'],
+    ['bob', 4, 'sold out'],
     ['eve', 1, 'booked'],
   ] as const;
   for (const [userId, seats] of buyers) {
@@ -81,18 +90,12 @@ async function bookThreeSeats(stack: DeployedStack): Promise<void> {
   }
   const sqs = new SQS(stack.gateway.clientConfig());
   const QueueUrl = stack.nameOf('SQS::Queue', 'Requested');
-  await sqs.sendMessage({ QueueUrl, MessageGroupId: 'opera', MessageBody: 'not a booking' });
-  await call('POST', 'joe', 1);
+  await sqs.sendMessage({ QueueUrl, MessageBody: 'not a booking' });
   await stack.until(async () => {
     for (const [userId, seats, status] of buyers) {
       const { body } = await call('GET', userId);
       assert.deepEqual(JSON.parse(body), { show: 'gala', seats, status });
     }
-    assert.equal(
-      (await call('GET', 'joe')).statusCode,
-      200,
-      'waits for the bad message of another show',
-    );
     const { Attributes } = await sqs.getQueueAttributes({ QueueUrl, AttributeNames: ['All'] });
     assert.equal(Attributes?.ApproximateNumberOfMessagesNotVisible, '1', 'only the bad one stays');
   });
