@@ -36,6 +36,14 @@ export interface Surroundings {
   readonly burst: number;
 }
 
+interface Order {
+  readonly holdfast: Holdfast;
+  readonly random: SeededRandom;
+  readonly id: string;
+  /** Number of its messages. */
+  readonly size: number;
+}
+
 /**
  * Producers commit orders with messages and timers, in callbacks that conflict, throw, and are
  * replayed. Relays move the messages, from a stream that loses and delays changes, to a queue that
@@ -119,7 +127,7 @@ export class OutboxWorkload implements Workload {
     const { random, name, incarnation } = client;
     const shop = transactions(holdfast, { tables: TABLES });
     for (let count = 0; world.phase !== 'ending'; count += 1) {
-      // A restarted producer repeats its earlier keys, and sometimes a producer repeats its last.
+      // Every second process repeats the keys of the one before, and any may repeat its last key.
       const id = `${name}/${random.chance(0.2) ? Math.max(0, count - 1) : count}/${incarnation >> 1}`;
       const drawn =
         count === 0 && incarnation === 1 ? this.#surroundings.burst : random.integer(1, 3);
@@ -138,15 +146,7 @@ export class OutboxWorkload implements Workload {
     }
   }
 
-  async #order(
-    tx: Transaction,
-    {
-      holdfast,
-      random,
-      id,
-      size,
-    }: { holdfast: Holdfast; random: SeededRandom; id: string; size: number },
-  ): Promise<void> {
+  async #order(tx: Transaction, { holdfast, random, id, size }: Order): Promise<void> {
     const run = ++this.#traffic.runs;
     // The total makes callbacks run again. Its read also tells a new process the table's time.
     const hasRead = random.chance(0.7);

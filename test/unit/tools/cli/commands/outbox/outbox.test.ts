@@ -114,7 +114,7 @@ test('show outbox lists the failed messages first, and a body only for an id wit
   const others = [await run('show outbox large --json'), await run('show outbox large f --json')];
   expect(JSON.stringify([list, others])).not.toContain('ada@');
   expect((await run('show outbox large f --content')).stdout).toContain('"ada@example.com\\u009b"');
-  expect((await run('show outbox large --content')).stderr).toContain('with an id');
+  expect((await run('show outbox large --content')).stderr).toContain("without a message's id");
   expect((await run('show outbox large d')).exitCode).toBe(1);
   expect((await run('show outbox thumbnails')).exitCode).toBe(1);
 });
