@@ -36,6 +36,7 @@ import { GROUP_MUTANTS } from './mutants/group.ts';
 import { DURABLE_MUTANTS } from './mutants/integrations/durable.ts';
 import { HTTP_MUTANTS } from './mutants/integrations/http.ts';
 import { MQTT_MUTANTS } from './mutants/integrations/mqtt.ts';
+import { SQS_MUTANTS } from './mutants/integrations/sqs.ts';
 import { LOCAL_STREAM_BRIDGE_MUTANTS } from './mutants/local/stream-bridge.ts';
 import { LOCAL_MUTANTS } from './mutants/local.ts';
 import { LOCKS_CLAIMS_MUTANTS } from './mutants/locks/claims.ts';
@@ -92,6 +93,7 @@ export const MUTANTS = [
   ...DURABLE_MUTANTS,
   ...HTTP_MUTANTS,
   ...MQTT_MUTANTS,
+  ...SQS_MUTANTS,
   ...LOCAL_MUTANTS,
   ...LOCAL_STREAM_BRIDGE_MUTANTS,
   ...LOCKS_MUTANTS,

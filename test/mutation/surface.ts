@@ -41,6 +41,7 @@ export { usingDurably } from '../../lib/integrations/durable/index.ts';
 export * from '../../lib/integrations/http/index.ts';
 export { MqttHints } from '../../lib/integrations/mqtt/index.ts';
 export { HoldfastProvider } from '../../lib/integrations/openfeature/index.ts';
+export * from '../../lib/integrations/sqs/index.ts';
 export { asInvocation } from '../../lib/integrations/web-adapter/index.ts';
 export { LocalEngine } from '../../lib/local/engine/local-engine.ts';
 export { startLocalTable } from '../../lib/local/index.ts';

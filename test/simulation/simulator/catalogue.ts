@@ -11,6 +11,7 @@ import { ChangingCountWorkload } from './workloads/changing-count.ts';
 import { CheckedGroupWorkload } from './workloads/checked-group/workload.ts';
 import { ClaimsWorkload } from './workloads/claims/workload.ts';
 import { ConfigWorkload } from './workloads/config.ts';
+import { ConsumersWorkload } from './workloads/consumers/workload.ts';
 import { CrowdWorkload } from './workloads/crowd.ts';
 import { DeletedScheduleWorkload } from './workloads/deleted-schedule.ts';
 import { DrainedLeadersWorkload } from './workloads/drained-leaders.ts';
@@ -66,6 +67,7 @@ export const WORKLOADS = {
   backlogs: (random) => new BacklogsWorkload(random),
   meetings: (random) => new MeetingsWorkload(random),
   lambda: (random) => new LambdaWorkload(random),
+  consumers: (random) => new ConsumersWorkload(random),
   naming: (random) => new NamingWorkload(random),
   'kept-names': (random) => new KeptNamesWorkload(random),
   'sign-ups': (random) => new SignUpsWorkload(random),

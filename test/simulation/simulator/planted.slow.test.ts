@@ -14,6 +14,7 @@ import {
   variedCalls,
 } from './workloads/careless-callers/styles.ts';
 import { UntidyWorkload } from './workloads/careless-callers/workload.ts';
+import { ConsumersWorkload, type Wiring } from './workloads/consumers/workload.ts';
 import { GroupWorkload } from './workloads/group.ts';
 
 const SEEDS_MAX = 120;
@@ -39,6 +40,12 @@ function queueing(name: QueueingName): Search {
   return { workload: (random) => withFewSockets(random, name) };
 }
 
+function consumers(wiring: Partial<Wiring>): Search {
+  return { workload: (random) => new ConsumersWorkload(random, wiring) };
+}
+
+const ORDERED_WORK = consumers({ kind: 'once', isFifo: true, isListed: true });
+const ORDERED_COMMITS = consumers({ kind: 'transaction', isFifo: true, isListed: true });
 const TRIES = { calls: ['try'], kinds: ['lock'], leasesMs: [15_000] } as const;
 const LONG = only({}, untidy({}, longHolds));
 const IDLE = only(
@@ -155,6 +162,15 @@ const CONTROLS: readonly [MutantName, string, string, Search][] = [
   ['pending-cancellation-unlisted', 'orders', 'lost-refund', CANCEL],
   ['interrupted-run-reopens-nothing', 'orders', 'lost-refund', CANCEL],
   ['cancellation-not-kept', 'orders', 'repeated', CANCEL],
+  ['sqs-list-always-returned', 'messages', 'lost', consumers({ isListed: false })],
+  ['sqs-body-not-compared', 'messages', 'lost', ORDERED_COMMITS],
+  ['sqs-key-from-message-id', 'effects', 'repeated', only({}, ORDERED_WORK)],
+  ['sqs-commit-without-key', 'effects', 'repeated', consumers({ kind: 'once-and-commit' })],
+  ['sqs-starts-before-the-record', 'order', 'rewound', ORDERED_WORK],
+  ['sqs-groups-ignored', 'order', 'overtaken', ORDERED_WORK],
+  ['sqs-runs-share-a-message', 'isolation', 'changed', ORDERED_COMMITS],
+  ['sqs-slow-callback-awaited', 'isolation', 'harmed', ORDERED_COMMITS],
+  ['sqs-starts-without-time', 'deadline', 'cut-off', ORDERED_WORK],
   ['stuck-limit-ignored', 'liveness', '', only({}, STUCK)],
   ['stuck-hold-not-lost', 'limits', 'kept', STUCK],
   ['progress-ignored', 'limits', 'early', STUCK],

@@ -77,6 +77,7 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
   const onChange = (change: RowChange) => workload.onChange?.(change);
   const table = new SimulatedTable(clock, onChange, capacity, workload.tables);
   const engine = workload.createEngine?.(clock) ?? table.engine;
+  using _ = workload.enter?.();
   const world = new World({
     clock,
     random: random.fork('world'),

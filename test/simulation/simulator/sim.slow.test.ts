@@ -37,6 +37,7 @@ const PLANS: Readonly<Record<string, Plan>> = {
   },
   meetings: { seeds: 6, operations: 1_000, facts: 65, traffic: { grants: 24 } },
   lambda: { seeds: 5, operations: 400, facts: 50, traffic: { invocations: 40, killed: 1 } },
+  consumers: { seeds: 6, operations: 400, facts: 100, traffic: { batches: 5, killed: 1 } },
   naming: { seeds: 4, operations: 1_000, facts: 1_100, traffic: { grants: 700 } },
   'kept-names': { seeds: 4, operations: 600, traffic: { grants: 30, regained: 5, renamed: 2 } },
   group: { seeds: 4, operations: 600, facts: 100, traffic: { joins: 10, kills: 1 } },

@@ -26,6 +26,9 @@ export interface Workload {
   /** @default any number of requests can be under way */
   readonly sockets?: FewSockets | undefined;
 
+  /** Changes what the whole process shares, such as a variable, for the time of the run. */
+  enter?(): Disposable;
+
   /** Changes the faults that the seed has drawn. */
   adjustFaultProfile?(drawn: FaultProfile): FaultProfile;
 

@@ -99,4 +99,18 @@ export const TRANSACTION_GROUP_COMMIT_MUTANTS = [
     find: 'isShared &&',
     replace: 'false &&',
   },
+  {
+    name: 'lane-commits-past-an-error',
+    realBug: 'a message shares the commit in which the one before it in its FIFO group has thrown',
+    file: 'lib/transaction/group-commit/batch-builder.ts',
+    find: "if (run.kind === 'threw' && candidate.lane !== undefined) break;",
+    replace: '',
+  },
+  {
+    name: 'lane-commits-past-a-reused-key',
+    realBug: 'a message commits although the one before it in its FIFO group reuses an id',
+    file: 'lib/transaction/group-commit/batch-builder.ts',
+    find: ' && candidate.lane === undefined) continue;',
+    replace: ') continue;',
+  },
 ] as const satisfies readonly Mutant[];

@@ -206,6 +206,6 @@ export class LambdaWorkload implements Workload {
 }
 
 /** Counts the faults that pause a machine or move its clocks. */
-function disturbances({ nemesis: { counts } }: World): number {
+export function disturbances({ nemesis: { counts } }: World): number {
   return counts.pause + counts.suspend + counts['pause-before-send'] + counts['wall-step'];
 }
