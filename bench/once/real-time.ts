@@ -1,8 +1,8 @@
 import { TABLE, WIRE_ENGINES, withEngine } from '../common/engines.ts';
 import { buildThisRelease, bundleFunction, runAsFunction } from '../common/functions.ts';
+import { compareTimes } from '../common/peer-times.ts';
 import { atMost, type Figure, type Section, timed } from '../common/report.ts';
 import { withRoundTrip } from '../common/round-trip-proxy.ts';
-import { median, middleHalf } from '../common/statistics.ts';
 
 const ROUND_TRIP_MS = 4.5;
 const CALLS_IN_ROUND = 10;
@@ -36,7 +36,8 @@ export const realTime: Section = {
         const plan = { ...traffic, rounds, warmUpRounds, callsInRound: CALLS_IN_ROUND };
         const command = ['bench/once/invocations.cjs', JSON.stringify(plan), ...bundles];
         const output = await runAsFunction(command, { PORT: `${port}`, HOLDFAST_TABLE: TABLE });
-        figures.push(...listFigures(name, JSON.parse(output), ratioMax));
+        const judge = (ratio: number) => (ratioMax ? timed(atMost(ratio, ratioMax)) : undefined);
+        figures.push(...compareTimes(name, JSON.parse(output), judge));
       }
     };
     for (const engine of WIRE_ENGINES.slice(0, 1)) {
@@ -49,18 +50,3 @@ export const realTime: Section = {
     };
   },
 };
-
-function listFigures(
-  name: string,
-  [ours, peers]: [number[], number[]],
-  ratioMax?: number,
-): Figure[] {
-  const ratios = ours.map((ms, round) => ms / (peers[round] ?? 0));
-  const [value, spread] = [median(ratios), middleHalf(ratios, 2)];
-  const limit = ratioMax !== undefined && { target: timed(atMost(value, ratioMax)) };
-  return [
-    { name: `${name}: holdfast`, value: median(ours), unit: 'ms' },
-    { name: `${name}: powertools`, value: median(peers), unit: 'ms' },
-    { name: `${name}: ratio`, value, unit: 'times', spread, ...limit },
-  ];
-}
