@@ -3,6 +3,7 @@ import { type Ending, KINDS } from '../scope/kinds.ts';
 import type { Scopes } from '../scope/scopes.ts';
 import type { CallTie, StoppableCall } from '../scope/stoppable-call.ts';
 import { onAbort } from '../util/abort.ts';
+import { Invocation } from './invocation.ts';
 
 /** Does to one call what {@link KINDS} says of a handler's end, and takes a read through freezes. */
 export class InvocationTie implements CallTie {
@@ -25,7 +26,9 @@ export class InvocationTie implements CallTie {
     if (scope === this.#scopes.instance) return;
     const { handlerEnd } = this.#ending;
     if (handlerEnd === 'is awaited') {
-      this.#call.onDispose(scope.trackCommit(work));
+      // An open commit fails a durable execution that suspends, but a step is repeated as a whole.
+      if (scope instanceof Invocation && scope.isInStep) scope.track(work);
+      else this.#call.onDispose(scope.trackCommit(work));
     } else if (handlerEnd === 'settles') {
       scope.track(new Promise<void>((resolve) => this.#call.onDispose(resolve)));
     } else if (handlerEnd === 'withdraws' && !this.#isInCallback) {

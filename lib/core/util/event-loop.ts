@@ -10,21 +10,27 @@ export function yieldToEventLoop(): Promise<void> {
   });
 }
 
+/**
+ * Waits until all pending microtasks and everything they queue have run, within the same turn of the
+ * event loop: Node runs a tick after the last microtask.
+ */
+export function afterMicrotasks(): Promise<void> {
+  return new Promise((resolve) => {
+    // Requested outside a microtask, the tick would run before the microtasks.
+    realTimers.queueMicrotask(() => realTimers.nextTick(resolve));
+  });
+}
+
 /** Every 256th tick is a full turn, or I/O and timers would never run. */
 const TICKS_PER_TURN = 256;
 
 let ticks = 0;
 
 /**
- * A faster {@link yieldToEventLoop} for code that awaits only promises, and no I/O or platform timers: Node
- * runs a tick after the last microtask. A full turn also polls the operating system, which takes a
- * third of a simulation's time.
+ * A faster {@link yieldToEventLoop} for code that awaits only promises, and no I/O or platform timers.
+ * A full turn also polls the operating system, which takes a third of a simulation's time.
  */
 export function nextTick(): Promise<void> {
   ticks = (ticks + 1) % TICKS_PER_TURN;
-  if (ticks === 0) return yieldToEventLoop();
-  return new Promise((resolve) => {
-    // Requested outside a microtask, the tick would run before the microtasks.
-    queueMicrotask(() => process.nextTick(resolve));
-  });
+  return ticks === 0 ? yieldToEventLoop() : afterMicrotasks();
 }

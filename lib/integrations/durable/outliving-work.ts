@@ -1,41 +1,85 @@
-import { yieldToEventLoop } from '../../core/util/event-loop.ts';
-import type { RemoteWork } from './history.ts';
+import { afterMicrotasks, yieldToEventLoop } from '../../core/util/event-loop.ts';
+import { NO_REMOTE_WORK, type RemoteWork } from './history.ts';
+
+/** A call of `runInChildContext`, `map` or `parallel`. */
+export interface ContextCall {
+  /** The functions of child contexts, at any depth below the call, that have not ended. */
+  openChildren: number;
+  hasEnded: boolean;
+}
+
+/** An invoke or a callback, which another function or a worker may be busy with. */
+interface RemoteCall {
+  readonly around: readonly ContextCall[];
+  /** Set until the result has a handler, after which the SDK may suspend. */
+  findResult: (() => PromiseLike<unknown>) | undefined;
+}
 
 /**
  * The work of a block that can outlive it: invokes, callbacks, and calls of the library that have
  * outlived their step. The block must not release its lock under that.
+ *
+ * Remote work is *left* if a context around it ends first, as when one item fails a `map`. The SDK
+ * never reports the end of that work, no replay enters the context, and Lambda omits the context's
+ * operations from later events. So only the invocation in which the context ends can record it.
  */
 export class OutlivingWork {
   /** Child contexts that have not ended. They may be waiting for work that the record omits. */
   openChildren = 0;
-  /** Each returns the result of a callback. The SDK may suspend as soon as that has a handler. */
-  readonly #callbacks: (() => PromiseLike<unknown>)[] = [];
+  /** What earlier invocations have started. A replay can end before it has reached all of that. */
+  earlier: RemoteWork = NO_REMOTE_WORK;
+  readonly #remote = new Set<RemoteCall>();
+  readonly #left = Promise.withResolvers<void>();
   /** Invokes and callbacks that were started or replayed. */
   #remoteSeen = 0;
   #unfinished = 0;
 
-  /** A replay can end before it has reached all that an earlier invocation has started. */
-  async mayGoOn({ toReplay, isComplete }: RemoteWork): Promise<boolean> {
-    for (const findResult of this.#callbacks.splice(0)) {
-      void this.countUntil(findResult().then(undefined, hangUnlessAnswered));
-    }
+  /** Resolves when this invocation has left remote work. */
+  get whenLeft(): Promise<void> {
+    return this.#left.promise;
+  }
+
+  get #isReplayBehind(): boolean {
+    return this.#remoteSeen < this.earlier.toReplay;
+  }
+
+  async mayGoOn(): Promise<boolean> {
+    for (const call of this.#remote) this.#watch(call);
     await yieldToEventLoop();
-    if (this.#unfinished > 0 || this.#remoteSeen < toReplay) return true;
-    return !isComplete && this.openChildren > 0;
+    if (this.#unfinished > 0 || this.#remote.size > 0 || this.#isReplayBehind) return true;
+    return !this.earlier.isComplete && this.openChildren > 0;
   }
 
   /** Whoever has the id of a callback may be working. Nothing waits for it: it can take days. */
-  noteCallback(method: PropertyKey, call: unknown): void {
-    if (method === 'waitForCallback') this.#callbacks.push(() => call as PromiseLike<unknown>);
-    else if (method !== 'createCallback') return;
-    else this.#callbacks.push(() => (call as Promise<[unknown]>).then(([result]) => result));
-    this.#remoteSeen += 1;
+  noteCallback(method: PropertyKey, call: unknown, around: readonly ContextCall[]): void {
+    if (method !== 'waitForCallback' && method !== 'createCallback') return;
+    const findResult = () =>
+      method === 'waitForCallback'
+        ? (call as PromiseLike<unknown>)
+        : (call as Promise<[unknown]>).then(([result]) => result);
+    this.#add(around, () => findResult().then(undefined, hangUnlessAnswered));
   }
 
-  /** Resolves when the invoked function has ended. */
-  noteInvoke(invoked: PromiseLike<unknown>): Promise<void> {
-    this.#remoteSeen += 1;
-    return this.countUntil(invoked);
+  noteInvoke(invoked: PromiseLike<unknown>, around: readonly ContextCall[]): void {
+    this.#watch(this.#add(around, () => invoked));
+  }
+
+  async noteEnd(context: ContextCall): Promise<void> {
+    context.hasEnded = true;
+    await this.checkLeft();
+    // A branch that was cut off may have started work which this replay will never reach.
+    if (context.openChildren > 0 && this.#isReplayBehind) this.#left.resolve();
+  }
+
+  /** Resolves {@link whenLeft} if remote work is open in a context that has ended. */
+  async checkLeft(): Promise<void> {
+    await afterMicrotasks();
+    const inEnded = [...this.#remote].filter(({ around }) => around.some(hasEnded));
+    if (inEnded.length === 0) return;
+    for (const call of inEnded) this.#watch(call);
+    // The result of a callback that was answered arrives within microtasks.
+    await afterMicrotasks();
+    if (inEnded.some((call) => this.#remote.has(call))) this.#left.resolve();
   }
 
   async countUntil(work: unknown): Promise<void> {
@@ -43,7 +87,26 @@ export class OutlivingWork {
     await Promise.allSettled([work]);
     this.#unfinished -= 1;
   }
+
+  #add(around: RemoteCall['around'], findResult: RemoteCall['findResult']): RemoteCall {
+    const call = { around, findResult };
+    this.#remote.add(call);
+    this.#remoteSeen += 1;
+    // The replay of a branch goes on after its context has ended.
+    if (around.some(hasEnded)) void this.checkLeft();
+    return call;
+  }
+
+  /** Forgets the call when it has ended. */
+  #watch(call: RemoteCall): void {
+    const result = call.findResult?.();
+    call.findResult = undefined;
+    if (result !== undefined)
+      void Promise.allSettled([result]).then(() => this.#remote.delete(call));
+  }
 }
+
+const hasEnded = (context: ContextCall): boolean => context.hasEnded;
 
 /** The SDK also rejects a callback that it has forgotten, because its context has ended. */
 function hangUnlessAnswered(error: unknown): unknown {

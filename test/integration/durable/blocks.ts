@@ -6,6 +6,19 @@ import { clock, type Execution, execute } from './rig.ts';
 
 export const HOUR = { leaseMs: 3_600_000 };
 
+export const NO_RETRY = { retryStrategy: () => ({ shouldRetry: false }) };
+
+export type Branch = (context: DurableContext) => Promise<unknown>;
+
+export const fail: Branch = (context) =>
+  context.step(() => Promise.reject(new Error('no')), NO_RETRY);
+
+export const failLater: Branch = async (context) => {
+  await context.wait({ minutes: 1 });
+  throw new Error('no');
+};
+export const forever = () => new Promise<never>(() => undefined);
+
 /** Creates a table, on which executions contend for the lock `it`. */
 export function open(library: Library) {
   const engine = new library.MemoryEngine({ clock });

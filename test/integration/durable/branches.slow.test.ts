@@ -4,22 +4,20 @@ import type { Holdfast } from '../../../lib/index.ts';
 import { guarantee } from '../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../mutation/load.ts';
 import { captureWarnings } from '../../support/stage/warnings.ts';
-import { type Body, HOUR, open } from './blocks.ts';
+import {
+  type Body,
+  type Branch,
+  fail,
+  failLater,
+  forever,
+  HOUR,
+  NO_RETRY,
+  open,
+} from './blocks.ts';
 import { type Execution, skip, useRunner } from './rig.ts';
 
 useRunner();
 
-const NO_RETRY = { retryStrategy: () => ({ shouldRetry: false }) };
-
-type Branch = (context: DurableContext) => Promise<unknown>;
-
-const fail: Branch = (context) => context.step(() => Promise.reject(new Error('no')), NO_RETRY);
-
-const failLater: Branch = async (context) => {
-  await context.wait({ minutes: 1 });
-  throw new Error('no');
-};
-const forever = () => new Promise<never>(() => undefined);
 const POLL = {
   initialState: 0,
   waitStrategy: () => ({ shouldContinue: true, delay: { minutes: 5 } }),
@@ -272,16 +270,38 @@ for (const [method, wait] of Object.entries(CALLBACKS)) {
   );
 }
 
+test('a block that fails before it awaits its callback leaves its lock to the lease', async () => {
+  captureWarnings();
+  const { block, lock } = open(await loadLibrary());
+  await block(async (_, context) => {
+    const [result] = await context.createCallback();
+    await fail(context);
+    await result;
+  });
+  expect((await lock.explain()).holders).toHaveLength(1);
+});
+
 guarantee(
-  'a block that fails before it awaits its callback leaves its lock to the lease',
+  'a block leaves its lock to the lease if the SDK has forgotten its open callback',
   { without: 'durable-forgotten-callback-counts-as-ended' },
   async (library) => {
     captureWarnings();
-    const { block, lock } = open(library);
-    await block(async (_, context) => {
-      const [result] = await context.createCallback();
-      await fail(context);
-      await result;
+    const { run, lock } = open(library);
+    // The SDK forgets the callback at the next checkpoint, while it serializes the body's result.
+    const defaultSerdes = {
+      async serialize(value: unknown) {
+        if (value === 'slow') await new Promise((resolve) => setTimeout(resolve, 100));
+        return JSON.stringify(value);
+      },
+      deserialize: async (text?: string) => text && JSON.parse(text),
+    };
+    await run((holdfast, context) => {
+      context.configureSerdes({ defaultSerdes });
+      return bindUse(library, holdfast)(context, async (context) => {
+        await context.createCallback();
+        void context.wait({ minutes: 1 });
+        return 'slow';
+      });
     });
     return (await lock.explain()).holders.length === 1;
   },

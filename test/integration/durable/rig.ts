@@ -62,6 +62,7 @@ export interface Ending {
 }
 
 type Input = DurableExecutionInvocationInput & { durableExecutionClient: DurableExecutionClient };
+type Operation = Input['InitialExecutionState']['Operations'][number];
 
 /** Runs one execution to its end. Each invocation gets a new process. */
 export async function execute(execution: Execution): Promise<Ending> {
@@ -94,7 +95,7 @@ export async function execute(execution: Execution): Promise<Ending> {
 /** What the service has recorded, as the input of the next invocation. */
 class History {
   readonly #input: Input;
-  readonly #operations = new Map<unknown, Input['InitialExecutionState']['Operations'][number]>();
+  readonly #operations = new Map<unknown, Operation>();
   #token: string;
   /** The longest wait that was begun. */
   waitMs = 0;
@@ -110,8 +111,18 @@ class History {
     return {
       DurableExecutionArn: this.#input.DurableExecutionArn,
       CheckpointToken: this.#token,
-      InitialExecutionState: { Operations: [...this.#operations.values()] },
+      InitialExecutionState: {
+        Operations: [...this.#operations.values()].filter((each) => !this.#isOmitted(each)),
+      },
     };
+  }
+
+  /** Lambda omits what is inside an ended context. The runner lists everything. */
+  #isOmitted({ ParentId }: Operation): boolean {
+    const parent = this.#operations.get(ParentId);
+    if (parent?.Type !== 'CONTEXT') return false;
+    const hides = parent.Status !== 'STARTED' && !parent.ContextDetails?.ReplayChildren;
+    return hides || this.#isOmitted(parent);
   }
 
   connect(around: Around): DurableExecutionClient {

@@ -20,6 +20,10 @@ const FORMS: Record<string, Form> = {
     const hold = await holdfast.lock('it').acquire();
     return body().finally(() => hold.release());
   },
+  'a block with await using': async (holdfast, body) => {
+    await using _hold = await holdfast.lock('it').acquire();
+    return await body();
+  },
   'a read lock': (holdfast, body) => library.readWriteLock(holdfast, 'it').read.using(body),
   'a slot': (holdfast, body) => library.slots(holdfast, 'it', { size: 2 }).using(body),
   lead: (holdfast, body) => holdfast.election('it').lead('me', body),
@@ -35,6 +39,7 @@ const ADVICE: Record<string, RegExp> = {
   'a semaphore': /For permits, use usingDurably/,
   'several locks': /nest one usingDurably.* in the order of their names/,
   'a hold from acquire()': /For a lock, use usingDurably/,
+  'a block with await using': /For a lock, use usingDurably/,
   'a read lock': /all readers and writers take one ordinary lock/,
   'a slot': /take a permit of a semaphore/,
   lead: /lead and resign within one step/,

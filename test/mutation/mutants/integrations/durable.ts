@@ -10,7 +10,7 @@ export const DURABLE_MUTANTS = [
   },
   {
     name: 'durable-forgotten-callback-counts-as-ended',
-    realBug: 'a step throws before a callback is awaited, and the lock is freed under its worker',
+    realBug: 'a block ends before its callback is awaited, and the lock is freed under the worker',
     file: 'lib/integrations/durable/outliving-work.ts',
     find: '.then(undefined, hangUnlessAnswered)',
     replace: '',
@@ -40,7 +40,7 @@ export const DURABLE_MUTANTS = [
     name: 'durable-releases-under-an-invoke',
     realBug: 'one branch of a block throws, and the block ends while an invoked function writes',
     file: 'lib/integrations/durable/running-steps.ts',
-    find: 'const ended = this.outliving.noteInvoke(invoked);\n    onInvoke?.(ended);',
+    find: 'this.outliving.noteInvoke(invoked, around);\n    onInvoke?.(Promise.allSettled([invoked]));',
     replace: '',
   },
   {
@@ -62,7 +62,7 @@ export const DURABLE_MUTANTS = [
     name: 'durable-releases-under-a-callback',
     realBug: 'one branch of a block throws, and the lock is freed while a worker has its callback',
     file: 'lib/integrations/durable/running-steps.ts',
-    find: 'this.outliving.noteCallback(name, call);',
+    find: 'this.outliving.noteCallback(name, call, nesting.around);',
     replace: '',
   },
   {
@@ -106,5 +106,33 @@ export const DURABLE_MUTANTS = [
     file: 'lib/integrations/durable/using-durably.ts',
     find: 'findRemoteWork(this.#event, id)',
     replace: 'NO_REMOTE_WORK',
+  },
+  {
+    name: 'durable-left-work-unrecorded',
+    realBug: 'a map ends early, the execution suspends, and the lock is freed under an invoke',
+    file: 'lib/integrations/durable/using-durably.ts',
+    find: 'if (!isLeft) return;',
+    replace: 'if (true) return;',
+  },
+  {
+    name: 'durable-left-work-unreplayed',
+    realBug: 'a map ends before its replay has reached an invoke, which is then forgotten',
+    file: 'lib/integrations/durable/outliving-work.ts',
+    find: 'context.openChildren > 0 && this.#isReplayBehind',
+    replace: 'false',
+  },
+  {
+    name: 'durable-slow-replay-counts-as-left-work',
+    realBug: 'one branch ends while another is still replayed, and the lock stays for its lease',
+    file: 'lib/integrations/durable/outliving-work.ts',
+    find: 'context.openChildren > 0 && this.#isReplayBehind',
+    replace: 'this.#isReplayBehind',
+  },
+  {
+    name: 'durable-block-idles-for-a-turn',
+    realBug: 'the SDK suspends a finished block before its release, and the lock stays',
+    file: 'lib/integrations/durable/running-steps.ts',
+    find: 'await afterMicrotasks();\n    while',
+    replace: 'await new Promise(setImmediate);\n    while',
   },
 ] as const satisfies readonly Mutant[];
