@@ -12,6 +12,7 @@ interface KeyLockOptions {
   readonly traceMs: number;
   /** Hash of the payload, which the trace of a dead holder keeps. */
   readonly digest?: string | undefined;
+  readonly subject?: string | undefined;
   readonly leaseMs?: number | undefined;
   readonly firstPollMs: number;
   /** Called with the label of the process that has the lock, before each wait for that process. */
@@ -28,8 +29,8 @@ export class KeyLock {
   readonly #runner: JobRunner;
 
   constructor({ runtime, key }: KeyStore, call: Call, options: KeyLockOptions) {
-    const { traceMs, digest } = options;
-    const lock = { ...declareOnceLock(traceMs), name: key, value: digest };
+    const { traceMs, digest, subject } = options;
+    const lock = { ...declareOnceLock(traceMs), subject, name: key, value: digest };
     this.#call = call;
     this.#options = options;
     this.#runner = new JobRunner(holdsOf(runtime), lock, call.expired);
