@@ -42,4 +42,21 @@ export const HTTP = {
       expect([other.statusCode, retry.statusCode]).toEqual([422, 201]);
     },
   }),
+  'the method and the path of a request that has failed': feature({
+    since: 26,
+    async write({ library, start }) {
+      const { holdfast } = start('refunds');
+      let key = '';
+      const work = (_hold: unknown, given: string) => {
+        key = given;
+        return { statusCode: 504 };
+      };
+      await library.respondOnce(holdfast, post('refund'), work, ADA);
+      return key;
+    },
+    async open({ library, holdfast }, key) {
+      const status = await library.onceControl(holdfast, key).status({ content: true });
+      expect(status).toMatchObject({ state: 'failed', request: 'POST /pay' });
+    },
+  }),
 };

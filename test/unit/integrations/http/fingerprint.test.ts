@@ -101,6 +101,28 @@ test('no body that a client can send is an error, or equal to another', async ()
   expect(new Set(digests.map(String)).size).toBe(digests.length);
 });
 
+test('a query that is no UTF-8 is compared by its bytes', () => {
+  const targetOf = (name: string) => readRequest(postRequest('k', '', `/?name=${name}`)).target;
+  expect(targetOf('M%FCller')).not.toBe(targetOf('M%F6ller'));
+  expect(targetOf('M%C3%BCller')).toBe('/?name=M%C3%BCller');
+});
+
+test.each([
+  ['bytes', '', ''],
+  ['a form', '--boundary\r\n\r\n', '\r\n--boundary--\r\n'],
+])('an upload of %s is compared with a single copy', async (_, start, end) => {
+  const megabyte = Buffer.alloc(2 ** 20, 'a');
+  const chunks = [Buffer.from(start), ...Array(32).fill(megabyte), Buffer.from(end)];
+  const init = { method: 'POST', body: ReadableStream.from(chunks), duplex: 'half' } as const;
+  const before = process.memoryUsage().arrayBuffers;
+  const found = await fingerprintOf(
+    readRequest(new Request('http://127.0.0.1/pay', init)),
+    undefined,
+  );
+  expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(40 * 2 ** 20);
+  expect(found).toEqual(await digest(Buffer.concat(chunks)));
+});
+
 test('JSON has the same fingerprint in any format, and another with other content', () =>
   fc.assert(
     fc.property(fc.array(fc.jsonValue()), fc.nat(), async (value, added) => {
@@ -154,5 +176,13 @@ describe('a body that a middleware has transformed', () => {
       format = () => `${this.#cents}`;
     }
     await expect(digest({ amount: new Money() })).rejects.toThrow(/private fields.*`fingerprint`/);
+  });
+
+  test('is refused if it is circular, or has bytes that JSON would leave out', async () => {
+    const circular: unknown[] = [];
+    circular.push(circular);
+    for (const body of [circular, { data: new ArrayBuffer(1) }, { data: new Blob(['a']) }]) {
+      await expect(digest(body)).rejects.toMatchObject({ argument: 'request' });
+    }
   });
 });

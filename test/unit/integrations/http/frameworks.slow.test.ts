@@ -63,6 +63,17 @@ const APPS: Readonly<Record<string, App>> = {
     );
     return (init, path) => app.request(path, init);
   },
+  'a route of Hono that passes its context'(respond, pay) {
+    const app = createHono().use(cors());
+    app.post('/pay', (c) => respond(c, async () => pay(await c.req.json()), c.req.header('user')));
+    return (init, path) => app.request(path, init);
+  },
+  'a middleware of Hono that passes its context'(respond, pay) {
+    const app = createHono().use(cors());
+    app.post('*', (c, next) => respond(c, () => next().then(() => c.res), c.req.header('user')));
+    app.post('/pay', async (c) => pay(await c.req.json()));
+    return (init, path) => app.request(path, init);
+  },
   'a middleware of Hono, after another has read the body'(respond, pay) {
     const app = createHono();
     app.use((c, next) => c.req.json().then(next));
@@ -202,16 +213,49 @@ test("Hono's form is replayed after a middleware has read it, and a 400 gets COR
   expect((await send('', '5')).headers.get('access-control-allow-origin')).toBe('*');
 });
 
-test('Express sends text as text, and compares the length of a body that no parser has read', async () => {
+test('Express sends text as text, and refuses a body that no parser has read', async () => {
   const { respond } = open('respondOnce');
-  const app = express().post('/pay', async (req, res) => {
+  const app = express().set('env', 'test');
+  app.post('/pay', async (req, res) => {
+    res.type('html');
     const work = () => ({ statusCode: 200, body: '<b>' });
     const { statusCode, headers, body } = await respond(req, work, 'ada');
     res.status(statusCode).set(headers).send(body);
   });
   const client = await listen(app);
-  const send = (body: string) =>
+  const send = (body: string | null) =>
     client({ method: 'POST', headers: { 'idempotency-key': 'k' }, body }, '/pay');
-  expect((await send('a')).headers.get('content-type')).toBe('text/plain; charset=utf-8');
-  expect([(await send('a')).status, (await send('ab')).status]).toEqual([200, 422]);
+  expect((await send(null)).headers.get('content-type')).toBe('text/plain; charset=utf-8');
+  expect(await (await send('a')).text()).toContain('no parser has put its body into req.body');
 });
+
+test.each([
+  [502, 'returns', 2],
+  [502, 'drops', 2],
+  [201, 'drops', 1],
+])(
+  'a %i that the work sends through the res of Express, which it %s, counts',
+  async (status, how, runs) => {
+    allowWarning('HOLDFAST_RESPONSE_NOT_KEPT');
+    const { respond } = open('respondOnce');
+    const ended: Promise<unknown>[] = [];
+    let count = 0;
+    const app = express().post('/pay', (req, res) => {
+      const work = () => {
+        res.status(status).json({ run: ++count });
+        return (how === 'returns' ? res : undefined) as never;
+      };
+      ended.push(
+        respond(req, work, 'ada')
+          .catch(String)
+          .finally(() => res.end()),
+      );
+    });
+    const client = await listen(app);
+    for (const _ of [1, 2]) {
+      await client({ method: 'POST', headers: { 'idempotency-key': 'k' } }, '/pay');
+      await Promise.all(ended);
+    }
+    expect(count).toBe(runs);
+  },
+);

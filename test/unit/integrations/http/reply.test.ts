@@ -1,9 +1,10 @@
 import { Readable } from 'node:stream';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, expectTypeOf, test } from 'vitest';
 import type { HttpResult } from '../../../../lib/integrations/http/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { loadUnusedLibrary } from '../../../mutation/load.ts';
-import { captureWarnings } from '../../../support/stage/warnings.ts';
+import { allowWarning, captureWarnings } from '../../../support/stage/warnings.ts';
+import type { HTTP_API, REST_API } from './events.ts';
 import { counting, mustNotRun, post, postRequest, setUp, WAYS } from './set-up.ts';
 
 const BYTES = Uint8Array.of(0xff, 0xfe, 0, 0x80);
@@ -40,7 +41,7 @@ describe.each(WAYS)('a retry of %s', (way) => {
       };
       return {
         final: await allGet('run 1', [200, 303, 400, 402, 404, 410, 422]),
-        passing: await allGet('run 2', [401, 403, 408, 409, 429]),
+        passing: await allGet('run 2', [401, 403, 408, 409, 423, 425, 429]),
         server: await allGet('run 2', [500, 503]),
       };
     },
@@ -97,6 +98,14 @@ describe.each(WAYS)('a retry of %s', (way) => {
     expect((await send(post('k'), counting())).body).toBe('run 1');
   });
 
+  test('is not told that the work is done if a refusal was too large', async () => {
+    allowWarning('HOLDFAST_RESPONSE_NOT_KEPT');
+    const { send } = setUp(way);
+    const first = await send(post('k'), () => ({ statusCode: 402, body: 'x'.repeat(308_000) }));
+    expect(first.body).toHaveLength(308_000);
+    expect(await send(post('k'), mustNotRun)).toMatchObject({ statusCode: 402, body: '' });
+  });
+
   test('is told that the work is done if the response was too large', async () => {
     const warnings = captureWarnings();
     const { send } = setUp(way, await loadUnusedLibrary());
@@ -136,8 +145,44 @@ describe('a response', () => {
   });
 
   test('needs no status for payload 2.0, as in Lambda', async () => {
-    const response = await setUp('respondOnce').send(post('k'), () => ({ body: 1 }));
+    const response = await setUp('respondOnce').send(post('k'), (() => ({ body: 1 })) as never);
     const headers = { 'content-type': 'application/json' };
     expect(response).toMatchObject({ statusCode: 200, headers, body: '{"body":1}' });
+  });
+
+  test('needs a status in its type, except with payload 2.0', () => {
+    type Failure = { statusCode: number | undefined; body: string };
+    expectTypeOf<Failure>().not.toExtend<HttpResult>();
+    expectTypeOf<Failure>().not.toExtend<HttpResult<typeof REST_API>>();
+    expectTypeOf<string>().not.toExtend<HttpResult<Request>>();
+    expectTypeOf<{ id: number }>().not.toExtend<HttpResult<Request>>();
+    expectTypeOf<{ id: number } | string>().toExtend<HttpResult<typeof HTTP_API>>();
+    expectTypeOf<{ statusCode: '201' }>().toExtend<HttpResult>();
+  });
+
+  test('keeps a Headers and a promised body, without the encoding that fetch has undone', async () => {
+    const { send } = setUp('respondOnce');
+    const headers = new Headers({ location: '/orders/7', 'content-encoding': 'gzip' });
+    const text = await send(post('text'), () => ({ statusCode: 201, headers, body: 'made' }));
+    expect(text.headers).toEqual({ location: '/orders/7' });
+    const body = Promise.resolve(BYTES);
+    const zipped = await send(post('zipped'), () => ({ statusCode: 201, headers, body }));
+    expect(zipped).toMatchObject({ headers: { 'content-encoding': 'gzip' }, body: '//4AgA==' });
+  });
+
+  test('with a form can be read as that form', async () => {
+    const body = new FormData();
+    body.set('id', '7');
+    const response = await setUp('respondOnce').send(postRequest('k'), () => ({
+      statusCode: 200,
+      body,
+    }));
+    expect((await response.formData()).get('id')).toBe('7');
+  });
+
+  test('that the work returns can still be sent by its framework', async () => {
+    const own = new Response('made', { status: 201 });
+    await setUp('respondOnce').send(postRequest('k'), () => own);
+    expect(await own.text()).toBe('made');
   });
 });

@@ -205,6 +205,11 @@ describe('respondInTransaction', () => {
       return {
         json: await survives((request) => request.json()),
         stream: await survives((request) => new Response(request.body).text()),
+        textStream: await survives(async (request) => {
+          const stream = Reflect.get(request, 'textStream').call(request) as ReadableStream<string>;
+          return (await Array.fromAsync(stream)).join('');
+        }),
+        clone: await survives((request) => Promise.race([request.clone().text(), request.text()])),
         withOption: await survives((request) => request.text(), { fingerprint: 1 }),
       };
     },

@@ -71,6 +71,13 @@ describe('respondOnce', () => {
     ['nothing', () => undefined],
     ['data without a status', () => ({ id: 7 })],
     ['a status that is none', () => ({ statusCode: 0 })],
+  ])('throws if the work returns %s, and lets the retry run', async (_, work) => {
+    const { send } = setUp('respondOnce');
+    await expect(send(postRequest('k'), work as never)).rejects.toMatchObject({ argument: 'work' });
+    expect((await send(postRequest('k'), counting())).status).toBe(201);
+  });
+
+  test.each<[string, () => unknown]>([
     ['a body that is no JSON', () => ({ statusCode: 200, body: { id: 7n } })],
     ['the res of Express', () => ({ statusCode: 200, headersSent: true })],
   ])('throws if the work returns %s, and never runs it again', async (_, work) => {
@@ -135,3 +142,58 @@ guarantee(
     return other.statusCode === 422;
   },
 );
+
+describe('the record of an unfinished request', () => {
+  const refund = (id: number) =>
+    postRequest('k', '{"card":"secret"}', `/refunds/${id}?token=secret`);
+
+  function watch(library?: Library) {
+    const world = setUp('respondOnce', library);
+    const { holdfast } = world.start('operator');
+    const control = (library?.onceControl ?? onceControl)(holdfast, KEY);
+    const look = (content = true) => world.clock.run(control.status({ content }));
+    const crashIn = async (label: string, request: Request) => {
+      const server = world.start(label);
+      server.network.onEvery({ kind: 'drop' }, (call) => {
+        expect(JSON.stringify(call)).not.toMatch(/secret|\bada\b/);
+        return false;
+      });
+      void server.respond(request, () => new Promise(() => {})).catch(() => undefined);
+      await world.clock.advance(1_000);
+      expect(await look()).toMatchObject({ state: 'running', request: 'POST /refunds/7' });
+      server.clock.stop();
+      await world.clock.advance(120_000);
+    };
+    return { ...world, look, crashIn };
+  }
+
+  test('has its method and path as content, until a run succeeds', async () => {
+    const { send, look, crashIn, clock } = watch();
+    await send(refund(7), counting(504));
+    await clock.advance(86_400_000);
+    expect(await look()).toMatchObject({ state: 'failed', request: 'POST /refunds/7' });
+    await crashIn('second', refund(7));
+    expect(await look()).toMatchObject({ state: 'died', request: 'POST /refunds/7' });
+    expect(JSON.stringify(await look(false))).not.toContain('refunds');
+    await send(refund(7), counting());
+    expect(await look()).not.toHaveProperty('request');
+  });
+
+  guarantee(
+    'has them after a crash, also if another request with its key has died since',
+    { without: 'http-death-takes-other-subject' },
+    async (library) => {
+      const { send, start, look, crashIn, clock } = watch(library);
+      await crashIn('first', refund(7));
+      expect(await look()).toMatchObject({ state: 'died', request: 'POST /refunds/7' });
+      const other = start('other');
+      other.network.onEvery({ kind: 'drop' }, (call) => JSON.stringify(call).includes('released'));
+      void other.respond(refund(8), mustNotRun).catch(() => undefined);
+      await clock.advance(1_000);
+      other.clock.stop();
+      await clock.advance(120_000);
+      expect((await send(refund(9), mustNotRun)).status).toBe(422);
+      return (await look())?.request === 'POST /refunds/7';
+    },
+  );
+});
