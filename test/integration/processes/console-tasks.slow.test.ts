@@ -9,6 +9,7 @@ import { onSchedule, schedule, scheduleControl } from '../../../lib/api/schedule
 import { config } from '../../../lib/config/index.ts';
 import { group } from '../../../lib/group/index.ts';
 import { Holdfast } from '../../../lib/index.ts';
+import { respondOnce } from '../../../lib/integrations/http/index.ts';
 import { type LocalTable, startLocalTable } from '../../../lib/local/index.ts';
 import { names } from '../../../lib/naming/index.ts';
 import { transactions } from '../../../lib/transaction/index.ts';
@@ -429,6 +430,23 @@ describe('questions about functions, on a phone', { timeout: TIME_LIMIT_MS }, ()
     await runOnce(process, '"7"', () => Promise.reject(new RangeError(HOSTILE))).catch(String);
     await lookUp(page, { Key: '"7"' });
     await see(page, 'RangeError');
+  });
+
+  it('finds an HTTP request by its caller and header, and shows its path on request', async () => {
+    const headers = { 'idempotency-key': 'k-1' };
+    const event = { requestContext: {}, httpMethod: 'POST', path: '/refunds/<b>7', headers };
+    await respondOnce(join(MARKUP), event, () => ({ statusCode: 502 }), { caller: 'zoe' });
+    const page = await openPhone('Idempotency keys');
+    await lookUp(page, { Key: 'é', Caller: 'zoe' });
+    await see(page, 'ASCII characters');
+    await lookUp(page, { Key: 'k-1', Caller: 'zoe' });
+    await see(page, 'Status502');
+    expect(page.url() + (await page.getByRole('main').textContent())).not.toMatch(/zoe|refunds/);
+    await page.getByRole('button', { name: 'Show content' }).click();
+    await see(page, 'POST /refunds/<b>7');
+    expect(await barriersOf(page)).toEqual([]);
+    await confirm(page, 'Forget');
+    await see(page, /^forgotten$/);
   });
 
   it('shows a canceled payment as canceled, and offers to forget it only when it is undone', async () => {

@@ -1,8 +1,9 @@
 import type { TargetedKeyboardEvent, TargetedSubmitEvent } from 'preact';
-import { useEffect } from 'preact/hooks';
+import { useEffect, useState } from 'preact/hooks';
 import { printable } from '../../admin/format/text.ts';
 import type { RowCount } from '../../admin/scan/overview.ts';
-import { Name, Table } from './parts.tsx';
+import type { ApiError } from './client.ts';
+import { Failure, Name, Table } from './parts.tsx';
 import { linkTo } from './route.ts';
 
 interface Field {
@@ -17,46 +18,58 @@ interface LookupProps {
   /** First part of the address to open. Each field adds a part. */
   readonly view: string;
   readonly fields: readonly Field[];
+  /** Makes the parts of the address from the fields' values. Its error is shown. */
+  readonly resolve?: (values: string[]) => Promise<string[]>;
 }
 
 /** Opens something that is in no list, because there are too many or they may be secret. */
-export function Lookup({ view, fields }: LookupProps) {
-  const open = (event: TargetedSubmitEvent<HTMLFormElement>) => {
+export function Lookup({ view, fields, resolve }: LookupProps) {
+  const [failure, setFailure] = useState<ApiError>();
+  const open = async (event: TargetedSubmitEvent<HTMLFormElement>) => {
     event.preventDefault();
     const inputs = [...event.currentTarget.querySelectorAll('input')];
-    location.hash = linkTo(view, ...inputs.map(({ value }) => parseTyped(value)));
+    const values = inputs.map(({ value }) => parseTyped(value));
+    try {
+      location.hash = linkTo(view, ...(resolve ? await resolve(values) : values));
+      setFailure(undefined);
+    } catch (error) {
+      setFailure(error as ApiError);
+    }
   };
   useEffect(() => {
     // A click in the list has filled in the first field, so the user goes on with the next.
     const next = fields.findIndex(({ value }) => value === undefined);
-    if (next > 0 && fields[0]?.value) document.getElementById(`field-${next}`)?.focus();
+    if (!resolve && next > 0 && fields[0]?.value) document.getElementById(`field-${next}`)?.focus();
   }, []);
   return (
-    <form class="lookup" onSubmit={open}>
-      {fields.map(({ label, value, suggestions = [], placeholder }, index) => (
-        <div key={label}>
-          <label for={`field-${index}`}>{label}</label>
-          <input
-            id={`field-${index}`}
-            defaultValue={value && printable(value)}
-            list={suggestions.length > 0 ? `suggestions-${index}` : undefined}
-            placeholder={placeholder}
-            required={placeholder === undefined}
-            autocomplete="off"
-            autocapitalize="off"
-            spellcheck={false}
-          />
-          <datalist id={`suggestions-${index}`}>
-            {suggestions.map(({ name }) => (
-              <option key={name} value={printable(name)} />
-            ))}
-          </datalist>
-        </div>
-      ))}
-      <button type="submit" class="primary">
-        Look up
-      </button>
-    </form>
+    <>
+      <form class="lookup" onSubmit={open}>
+        {fields.map(({ label, value, suggestions = [], placeholder }, index) => (
+          <div key={label}>
+            <label for={`field-${index}`}>{label}</label>
+            <input
+              id={`field-${index}`}
+              defaultValue={value && printable(value)}
+              list={suggestions.length > 0 ? `suggestions-${index}` : undefined}
+              placeholder={placeholder}
+              required={placeholder === undefined}
+              autocomplete="off"
+              autocapitalize="off"
+              spellcheck={false}
+            />
+            <datalist id={`suggestions-${index}`}>
+              {suggestions.map(({ name }) => (
+                <option key={name} value={printable(name)} />
+              ))}
+            </datalist>
+          </div>
+        ))}
+        <button type="submit" class="primary">
+          Look up
+        </button>
+      </form>
+      <Failure failure={failure} />
+    </>
   );
 }
 

@@ -9,6 +9,7 @@ export const EXAMPLES = {
   show: formatExamples({
     'Show the holder of a lock, its id, and who is waiting': 'show lock deploy',
     'Find out what has happened under a key': 'show once payment/7',
+    'Find an HTTP request by its Idempotency-Key': 'show once 8e03978e --caller user-7',
     'Show what one key of a rate limit has left': 'show rate-limit uploads user-7',
   }),
 } as const;
