@@ -154,7 +154,11 @@ async function checkResults(way: Way, library: Library, seed: number): Promise<v
     expect([first, retry === 299 ? 'runs' : retry], 'answers').toEqual(predict(way, result));
   };
   const property = fc.asyncProperty(fc.constantFrom(...SHAPES), results, check);
-  await fc.assert(property, { seed, numRuns: 250, endOnFailure: true });
+  // Only payload 2.0 could take this failure for data, so chance alone would rarely show that.
+  const build = () => ({ statusCode: undefined, body: 'down' });
+  const failure: Result = { build, status: undefined, body: 'sendable', asksAgain: false };
+  const examples = SHAPES.map((shape): Parameters<typeof check> => [shape, failure]);
+  await fc.assert(property, { seed, examples, numRuns: 250, endOnFailure: true });
 }
 
 /** Each makes another request, if possible of the same length. */
@@ -180,7 +184,10 @@ async function checkRequests(way: Way, library: Library, seed: number): Promise<
     }
   };
   const property = fc.asyncProperty(fc.constantFrom(...SHAPES), MESSAGES, fc.nat(40), check);
-  await fc.assert(property, { seed, numRuns: 120, endOnFailure: true });
+  // Chance alone would leave some shapes without an upload.
+  const upload: Message = { ...PLAIN, kind: 'form' };
+  const examples = SHAPES.map((shape): Parameters<typeof check> => [shape, upload, 1]);
+  await fc.assert(property, { seed, examples, numRuns: 120, endOnFailure: true });
 }
 
 describe.each(WAYS)('for every shape, %s', (way) => {
