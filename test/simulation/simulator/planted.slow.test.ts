@@ -16,6 +16,7 @@ import {
 import { UntidyWorkload } from './workloads/careless-callers/workload.ts';
 import { ConsumersWorkload, type Wiring } from './workloads/consumers/workload.ts';
 import { GroupWorkload } from './workloads/group.ts';
+import { OutboxWorkload, type Surroundings } from './workloads/outbox/workload.ts';
 
 const SEEDS_MAX = 120;
 
@@ -46,6 +47,11 @@ function consumers(wiring: Partial<Wiring>): Search {
 
 const ORDERED_WORK = consumers({ kind: 'once', isFifo: true, isListed: true });
 const ORDERED_COMMITS = consumers({ kind: 'transaction', isFifo: true, isListed: true });
+
+function outbox(focus: Partial<Surroundings> = {}): Search {
+  return { workload: (random) => new OutboxWorkload(random, focus) };
+}
+
 const TRIES = { calls: ['try'], kinds: ['lock'], leasesMs: [15_000] } as const;
 const LONG = only({}, untidy({}, longHolds));
 const IDLE = only(
@@ -184,6 +190,32 @@ const CONTROLS: readonly [MutantName, string, string, Search][] = [
   ['renewals-end-with-close', 'leaders', 'dropped', DRAINED],
   ['resignation-overtakes-the-callback', 'exclusion', 'two-holders', DRAINED],
   ['dismissed-leader-campaigns-again', 'leaders', 'came-back', DRAINED],
+  [
+    'outbox-stored-after-the-commit',
+    'messages',
+    'lost',
+    only({ nemeses: new Map([['crash', 5_000]]) }, outbox()),
+  ],
+  ['outbox-stored-before-the-commit', 'messages', 'phantom', outbox()],
+  ['transaction-marker-overwritten', 'messages', 'revived', outbox()],
+  ['outbox-deleted-before-sending', 'messages', 'lost', outbox()],
+  ['outbox-sweep-trusts-the-stream', 'messages', 'lost', outbox()],
+  [
+    'outbox-note-revives-a-message',
+    'messages',
+    'revived',
+    outbox({ streamLoss: 0, queueFailures: 0.5 }),
+  ],
+  ['outbox-refused-never-retried', 'messages', 'lost', outbox({ refusals: 0.2 })],
+  [
+    'outbox-refusal-ends-the-sweep',
+    'messages',
+    'lost',
+    outbox({ refusals: 0.95, burst: 95, streamLoss: 1 }),
+  ],
+  ['outbox-timer-sent-by-the-stream', 'messages', 'early', outbox()],
+  ['outbox-timer-by-the-latest-time', 'messages', 'early', outbox()],
+  ['outbox-delay-by-the-wall-clock', 'messages', 'early', outbox()],
   ['place-never-passed-on', 'sockets', 'place-lost', queueing('lock')],
   ['sent-commit-taken-for-unsent', 'lists', 'violation', queueing('transactions')],
 ];

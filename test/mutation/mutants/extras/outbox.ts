@@ -10,6 +10,13 @@ export const OUTBOX_MUTANTS = [
       'tx.onCommit(() => client.write(storeMessage(table, key, body) as never, () => undefined));',
   },
   {
+    name: 'outbox-stored-before-the-commit',
+    realBug: 'a callback that throws, or runs again, sends its message',
+    file: 'lib/extras/outbox/send.ts',
+    find: 'tx.add(storeMessage(table, key, body));',
+    replace: 'void client.write(storeMessage(table, key, body) as never, () => undefined);',
+  },
+  {
     name: 'outbox-delay-by-the-wall-clock',
     realBug: 'a host with a slow clock ends a delay early',
     file: 'lib/extras/outbox/send.ts',
@@ -65,6 +72,13 @@ export const OUTBOX_MUTANTS = [
     file: 'lib/extras/outbox/relay.ts',
     find: 'message.timeMs <= time.forVerdict().earliest',
     replace: 'message.timeMs <= time.latest()',
+  },
+  {
+    name: 'outbox-sweep-trusts-the-stream',
+    realBug: 'a message that the stream has lost is never sent',
+    file: 'lib/extras/outbox/relay.ts',
+    find: '> GRACE_MS;',
+    replace: '< 0;',
   },
   {
     name: 'outbox-sweep-without-grace',
