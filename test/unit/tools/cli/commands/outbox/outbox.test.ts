@@ -119,6 +119,13 @@ test('show outbox lists the failed messages first, and a body only for an id wit
   expect((await run('show outbox thumbnails')).exitCode).toBe(1);
 });
 
+test('show outbox shortens a long list, but not its JSON', async () => {
+  const { run, store } = await openTable();
+  await Promise.all(Array.from({ length: 52 }, (_, index) => store('emails', `m${index}`)));
+  expect((await run('show outbox emails')).stdout).toContain('and 2 more');
+  expect(JSON.parse((await run('show outbox emails --json')).stdout).messages).toHaveLength(52);
+});
+
 describe('drop message', () => {
   const idsOf = async ({ run }: Awaited<ReturnType<typeof openTable>>, name: string) =>
     JSON.parse((await run(`show outbox ${name} --json`)).stdout)?.messages.map(
