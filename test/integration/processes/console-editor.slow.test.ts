@@ -46,6 +46,27 @@ describe("the console's editor", { timeout: TIME_LIMIT_MS }, () => {
     ]);
   });
 
+  it('never takes an edit that began during a slow publication for one of the new version', async () => {
+    const { limits, page, editor } = await openEditor({ a: 1 });
+    const reopened = Promise.withResolvers<void>();
+    await page.route('**/publish', (route) => reopened.promise.then(() => route.continue()));
+    page.on('dialog', (question) => question.accept());
+    await editor.fill('{ "a": 2 }');
+    const { dialog, confirm } = await openDialog(page, 'Publish');
+    await confirm();
+    await dialog.getByRole('button', { name: 'Close' }).click();
+    await page.getByRole('button', { name: 'Cancel' }).click();
+    await page.getByRole('button', { name: 'Edit' }).click();
+    reopened.resolve();
+    await page.getByText('Published version 2').waitFor();
+    await page.getByText('Version 2 was published while you were editing').waitFor();
+    await page.getByRole('heading', { name: 'Edit version 1' }).waitFor();
+    expect(JSON.parse(await editor.inputValue())).toEqual({ a: 1 });
+    await (await openDialog(page, 'Publish')).confirm();
+    await dialog.getByText('expected version 1, found 2').waitFor();
+    expect((await limits.history())[0]).toMatchObject({ version: 2, value: { a: 2 } });
+  });
+
   it('asks before Cancel or a file replaces a changed text, and only then', async () => {
     const { page, editor } = await openEditor({ a: 1 });
     const answers = [false, false, true];

@@ -4,6 +4,8 @@ import { jsonLines } from '../../admin/format/text.ts';
 
 /** An edit that is not published yet. */
 export interface UnpublishedEdit {
+  /** Stays the same from a click on Edit until the editor closes. */
+  readonly id: symbol;
   /** Version that the edit started from. Publishing fails if another one has followed. */
   readonly base: { readonly version: number; readonly value: unknown };
   readonly text: string;
@@ -28,7 +30,7 @@ export function hasDraft(name: string): boolean {
 
 export function startDraft(base: UnpublishedEdit['base']): UnpublishedEdit {
   const text = jsonLines(base.value ?? {}).join('\n');
-  return { base, text, storedText: text, format: 'json' };
+  return { id: Symbol(), base, text, storedText: text, format: 'json' };
 }
 
 /** Asks before a step that loses the text of a draft, unless the user hasn't changed that. */
@@ -44,13 +46,19 @@ export function setDraft(name: string, draft: UnpublishedEdit | undefined): void
 }
 
 /**
- * Ends a draft whose `text` has become the version `published`. What the user has typed during the
- * publication stays, as an edit of that version.
+ * Ends the draft `sent`, which has become the version `published`. What the user has typed into it
+ * during the publication stays, as an edit of that version.
  */
-export function settleDraft(name: string, text: string, published: UnpublishedEdit['base']): void {
+export function settleDraft(
+  name: string,
+  sent: UnpublishedEdit,
+  published: UnpublishedEdit['base'],
+): void {
   const draft = drafts.get(name);
-  const hasMore = draft !== undefined && draft.text !== text;
-  setDraft(name, hasMore ? { ...draft, base: published, storedText: text } : undefined);
+  // A draft that was begun since lacks the published changes, and would undo them as an edit of them.
+  if (draft?.id !== sent.id) return;
+  const hasMore = draft.text !== sent.text;
+  setDraft(name, hasMore ? { ...draft, base: published, storedText: sent.text } : undefined);
 }
 
 export function useDraft(name: string): UnpublishedEdit | undefined {
