@@ -1,10 +1,12 @@
+import { markOf } from '../../lib/core/hold/row/tombstone.ts';
+import { isMembership } from '../admin/format/parts.ts';
 import { outcomeOf } from '../admin/format/schedules.ts';
 import { type MemberStatus, statusOf } from '../admin/member-status.ts';
 import {
   CLAIMS,
+  type DeadMember,
   type HeldResource,
   type HolderView,
-  type MemberView,
   type Overview,
   type SessionView,
 } from '../admin/scan/overview.ts';
@@ -31,6 +33,8 @@ export interface Change {
     | 'appeared'
     | 'ended'
     | 'joined'
+    /** A member has a new incarnation, after a restart or the end of its lease. */
+    | 'rejoined'
     | 'left'
     /** A member is gone, and may have died. */
     | 'absent'
@@ -44,6 +48,8 @@ export interface Change {
   /** Previous process, member, version or state. For a `run`, the process that ran it. */
   readonly from?: string | undefined;
   readonly to?: string | undefined;
+  /** Address and process of a group's member, whose id may be random. */
+  readonly server?: string | undefined;
 }
 
 /** The table tells its time in whole seconds. */
@@ -54,6 +60,8 @@ interface Scans {
   readonly after: Overview;
   /** The later scan had read all its rows by this time. */
   readonly readBy: number;
+  /** Marks of the holds that an operator has ended between the scans. */
+  readonly revoked: ReadonlySet<string>;
 }
 
 /**
@@ -62,7 +70,8 @@ interface Scans {
  * @param tookMs duration of the later scan
  */
 export function changesBetween(before: Overview, after: Overview, tookMs = 0): readonly Change[] {
-  const scans = { before, after, readBy: after.at + tookMs + TIME_ERROR_MS };
+  const revoked = new Set(after.revoked).difference(new Set(before.revoked));
+  const scans = { before, after, revoked, readBy: after.at + tookMs + TIME_ERROR_MS };
   return [
     ...heldChanges(scans),
     ...documentChanges(before, after),
@@ -81,8 +90,10 @@ function explainLoss(kind: string, holder: HolderView, scans: Scans): Change['ev
     (each) => each.token === token && each.label === label && each.kind === kind,
   );
   if (isEnding || ending?.cause === 'ended-by-force') return 'revoked';
+  if (scans.revoked.has(markOf(holder))) return 'revoked';
   if (ending !== undefined || endsAt < scans.before.at) return 'expired';
-  return endsAt > scans.readBy ? 'released' : 'gone';
+  // A row keeps only a few marks, so new ones may have replaced that of this holder.
+  return endsAt > scans.readBy && scans.revoked.size === 0 ? 'released' : 'gone';
 }
 
 function heldChanges(scans: Scans): Change[] {
@@ -103,12 +114,10 @@ function heldChanges(scans: Scans): Change[] {
     const [from, to] = [lost[0]?.label, won[0]?.label];
     const isForced = losses.some(({ event }) => event === 'expired' || event === 'revoked');
     const hasPassed = lost.length === 1 && won.length === 1 && from !== to && !isForced;
-    const moves: Change[] = hasPassed
-      ? [{ ...resource, event: 'passed', from, to }]
-      : [
-          ...losses,
-          ...won.map(({ label }): Change => ({ ...resource, event: 'taken', to: label })),
-        ];
+    const gains = won.map(({ label }): Change => ({ ...resource, event: 'taken', to: label }));
+    const each = [...losses, ...gains];
+    const handover: Change[] = hasPassed ? [{ ...resource, event: 'passed', from, to }] : each;
+    const moves = isMembership(resource) ? each.map(asMembership) : handover;
     const [, lapsed] = differenceOf(
       old?.holders.filter(({ endsAt }) => endsAt < before.at),
       now?.holders.filter(({ endsAt }) => endsAt < after.at),
@@ -123,6 +132,16 @@ function heldChanges(scans: Scans): Change[] {
       ...silent.map((label): Change => ({ ...resource, event: 'silent', from: label })),
     ];
   });
+}
+
+const MEMBERSHIP_EVENTS: Readonly<Partial<Record<Change['event'], Change['event']>>> = {
+  taken: 'joined',
+  released: 'left',
+  gone: 'absent',
+};
+
+function asMembership(change: Change): Change {
+  return { ...change, event: MEMBERSHIP_EVENTS[change.event] ?? change.event };
 }
 
 function documentChanges(before: Overview, after: Overview): Change[] {
@@ -167,19 +186,27 @@ function memberChanges({ before, after, readBy }: Scans): Change[] {
   return pairs(before.groups, after.groups, ({ name }) => name).flatMap(([old, now]) => {
     const group = { kind: 'group', name: now?.name ?? old?.name ?? '' };
     const [missing, joined] = differenceOf(old?.members, now?.members, ({ id }) => id);
-    const [, lapsed] = differenceOf(old?.dead, now?.dead, ({ incarnation }) => incarnation);
+    const [, newlyDead] = differenceOf(old?.dead, now?.dead, ({ incarnation }) => incarnation);
+    // An old death is listed again when the row of the incarnation after it is deleted.
+    const lapsed = newlyDead.filter(({ endsAt }) => endsAt >= before.at);
     const [gone] = differenceOf(missing, lapsed, ({ id }) => id);
-    const explain = ({ endsAt }: Pick<MemberView, 'endsAt'>) =>
-      endsAt > readBy ? 'left' : 'absent';
-    const statuses = new Map(old?.members.map((member) => [member.id, statusOf(member)]));
-    const changed = (now?.members ?? []).filter(
-      (member) => statuses.has(member.id) && statuses.get(member.id) !== statusOf(member),
-    );
+    const earlier = new Map(old?.members.map((member) => [member.id, member]));
+    const change = (member: DeadMember, event: Change['event'], side: 'from' | 'to'): Change => {
+      const server = [member.address, member.label].filter(Boolean).join(', ');
+      return { ...group, event, [side]: member.id, server };
+    };
     return [
-      ...gone.map((member): Change => ({ ...group, event: explain(member), from: member.id })),
-      ...lapsed.map(({ id }): Change => ({ ...group, event: 'lapsed', from: id })),
-      ...joined.map(({ id }): Change => ({ ...group, event: 'joined', to: id })),
-      ...changed.map((member): Change => ({ ...group, event: statusOf(member), to: member.id })),
+      ...gone.map((member) => change(member, member.endsAt > readBy ? 'left' : 'absent', 'from')),
+      ...lapsed.map((member) => change(member, 'lapsed', 'from')),
+      ...joined.map((member) => change(member, 'joined', 'to')),
+      ...(now?.members ?? []).flatMap((member) => {
+        const previous = earlier.get(member.id) ?? member;
+        const status = statusOf(member);
+        return [
+          previous.incarnation === member.incarnation ? [] : change(member, 'rejoined', 'to'),
+          statusOf(previous) === status ? [] : change(member, status, 'to'),
+        ].flat();
+      }),
     ];
   });
 }

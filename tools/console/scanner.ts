@@ -1,13 +1,15 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import type { Holdfast } from '../../lib/api/holdfast.ts';
+import type { Resource } from '../../lib/core/request/client.ts';
 import { runtimeOf } from '../../lib/core/runtime/runtime.ts';
 import type { RequestMessage } from '../../lib/core/table/dynamo/request.ts';
 import { priceOfUnits } from '../../lib/core/table/prices.ts';
-import { inspect } from '../admin/inspect.ts';
+import { inspect, inspectParts } from '../admin/inspect.ts';
 import { findNamespaces, type Whereabouts } from '../admin/scan/namespaces.ts';
-import type { Overview, ScanProgress } from '../admin/scan/overview.ts';
+import type { HeldResource, Overview, ScanProgress } from '../admin/scan/overview.ts';
 import { listUnfinished, type UnfinishedKeys } from '../admin/unfinished.ts';
 import { type Change, changesBetween } from './changes.ts';
+import { restoreDeadMembers } from './dead-members.ts';
 import { watchScan } from './watched-scan.ts';
 
 /** One scan of the whole table, and the changes since the first one. */
@@ -71,6 +73,9 @@ async function priceReads<Result>(
   return { result, cost: priceOfUnits({ writes: 0, reads: units }) };
 }
 
+/** A result that says how often a page can afford to ask for it. */
+type Paced<Result> = Result & { readonly intervalMs: number };
+
 interface Scan {
   readonly overview: Overview;
   readonly cost: number;
@@ -126,14 +131,23 @@ export class Scanner {
     return found;
   }
 
-  /** Lists the keys that have died or failed, and says how often a page can afford that. */
-  async unfinished(): Promise<UnfinishedKeys & { readonly intervalMs: number }> {
+  /** Lists the keys that have died or failed. Reading many keys can cost more than the scan. */
+  unfinished(): Promise<Paced<UnfinishedKeys>> {
     const runtime = runtimeOf(this.#holdfast);
-    const { clock } = runtime.client;
+    return this.#pace(() =>
+      watchScan(runtime, (options) => listUnfinished(this.#holdfast, options)),
+    );
+  }
+
+  /** Lists the parts of a name that are in use, which can be 10,000 partitions. */
+  parts(resource: Resource): Promise<Paced<{ readonly parts: readonly HeldResource[] }>> {
+    return this.#pace(async () => ({ parts: await inspectParts(this.#holdfast, resource) }));
+  }
+
+  async #pace<Result>(read: () => Promise<Result>): Promise<Paced<Result>> {
+    const { clock } = runtimeOf(this.#holdfast).client;
     const atMs = clock.monotonicMs();
-    const list = () => watchScan(runtime, (options) => listUnfinished(this.#holdfast, options));
-    // The reads of many keys can cost more than the scan.
-    const { result, cost } = await priceReads(list);
+    const { result, cost } = await priceReads(read);
     return { ...result, intervalMs: intervalFor(cost, clock.monotonicMs() - atMs) };
   }
 
@@ -166,10 +180,11 @@ export class Scanner {
     };
     const scan = () =>
       watchScan(runtime, (options) => inspect(this.#holdfast, options), onProgress);
-    const { result: overview, cost } = await priceReads(scan, 'scan').finally(() => {
+    const { result, cost } = await priceReads(scan, 'scan').finally(() => {
       this.progress = undefined;
     });
     const tookMs = clock.monotonicMs() - atMs;
+    const overview = restoreDeadMembers(this.#last?.overview, result);
     if (this.#last !== undefined) this.#compare(this.#last.overview, overview, tookMs);
     this.#last = { overview, cost, atMs, intervalMs: intervalFor(cost, tookMs) };
     return this.#last;

@@ -2,7 +2,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Browser } from 'playwright-core';
 import { beforeAll, describe, expect, it } from 'vitest';
+import { semaphore } from '../../../lib/api/recipes.ts';
 import { schedule } from '../../../lib/api/schedule.ts';
+import { partitions } from '../../../lib/api/sharing.ts';
 import { group } from '../../../lib/group/index.ts';
 import { Holdfast } from '../../../lib/index.ts';
 import { inspect } from '../../../tools/admin/inspect.ts';
@@ -22,10 +24,10 @@ beforeAll(async () => {
 const AFTER_A_LEASE = { timeout: 60_000 };
 
 describe('the console after a death', { timeout: TIME_LIMIT_MS }, () => {
-  it('shows the members that a follower has removed between two scans', async () => {
+  it('says which server a follower has removed between two scans, until it is back', async () => {
     const { colleague, join, open } = await startScene(browser);
     const { holdfast: victim, breakLine } = await join('victim');
-    await group(victim, 'resizers').join({ id: 'r-1', leaseMs: 5_000 });
+    const { id } = await group(victim, 'resizers').join({ address: '10.0.0.7', leaseMs: 5_000 });
     const leaver = await group(colleague, 'resizers').join({ id: 'r-2' });
     const page = await open('groups');
     await page.getByRole('heading', { name: 'resizers 2 members' }).waitFor();
@@ -37,12 +39,69 @@ describe('the console after a death', { timeout: TIME_LIMIT_MS }, () => {
     // The follower's removal erases the member's details.
     await expect
       .poll(readDead, { ...AFTER_A_LEASE, interval: 500 })
-      .toEqual([{ id: 'r-1', incarnation: expect.any(String), endsAt: expect.any(Number) }]);
+      .toEqual([
+        { id, label: 'victim', incarnation: expect.any(String), endsAt: expect.any(Number) },
+      ]);
     await page.unrouteAll();
     await page.getByRole('heading', { name: 'resizers 0 members, 1 dead' }).waitFor();
-    await page.getByRole('row', { name: 'r-1 dead' }).waitFor();
-    await page.getByRole('link', { name: 'Changes' }).click();
-    await page.getByText('r-1 is dead: its lease in group resizers is over').waitFor();
+    await page.getByRole('row', { name: /dead.*10\.0\.0\.7 victim/ }).waitFor();
+    const changes = await open('changes');
+    const death = `${id} is dead: its lease in group resizers is over (10.0.0.7, victim)`;
+    await changes.getByText(death).waitFor();
+
+    breakLine(undefined);
+    await page.getByRole('row', { name: /active 10\.0\.0\.7/ }).waitFor(AFTER_A_LEASE);
+    expect(await page.locator('tbody tr').count()).toBe(1);
+    expect(await page.getByRole('heading', { level: 2 }).textContent()).toBe('resizers 1 member');
+  });
+
+  it('lists the partitions with their owners, also while they move', async () => {
+    allowWarning('HOLDFAST_HOLD_LOST');
+    allowWarning('HOLDFAST_STILL_RUNNING');
+    const { colleague, join, open } = await startScene(browser);
+    const { holdfast: victim, breakLine } = await join('victim');
+    for (const worker of [colleague, victim])
+      partitions(worker, 'tenants', () => {}, { count: 4, leaseMs: 6_000 }).catch(String);
+    const page = await open('held/partitions/tenants');
+    const rowsOf = (owner: string) =>
+      page.getByRole('row', { name: new RegExp(`^partition#[0-3] ${owner}`) });
+    const readShares = () => Promise.all(['colleague', 'victim'].map((who) => rowsOf(who).count()));
+    await expect.poll(readShares, AFTER_A_LEASE).toEqual([2, 2]);
+    await page.getByText('The set has 2 members.').waitFor();
+    expect(await page.getByRole('main').textContent()).not.toMatch(/free|Value/);
+    const lost = await rowsOf('victim').first().getByRole('link').textContent();
+
+    breakLine(() => 'cut');
+    await expect.poll(readShares, AFTER_A_LEASE).toEqual([4, 0]);
+    await page.getByText(`victim lost partitions tenants ${lost}: its lease expired`).waitFor();
+    await page.getByText('victim lost its place in partitions tenants: its lease').waitFor();
+    await page.getByRole('cell', { name: `victim ${lost} token` }).waitFor();
+  });
+
+  it("marks a nightly run and a second holder, and removes the dead holder's hold", async () => {
+    allowWarning('HOLDFAST_HOLD_LOST');
+    allowWarning('HOLDFAST_STILL_RUNNING');
+    const { colleague, join, open } = await startScene(browser);
+    const { holdfast: victim, breakLine } = await join('victim');
+    const options = { leaseMs: 5_000, onError: () => {} };
+    await schedule(victim, 'nightly', '0 3 * * *', () => new Promise(() => {}), options).runNow();
+    for (const worker of [colleague, victim])
+      await semaphore(worker, 'api', { permits: 3 }).acquire({ leaseMs: 5_000 });
+    const [jobs, page] = [await open('schedules'), await open()];
+    await jobs.getByRole('row', { name: /^nightly.* running/ }).waitFor(AFTER_A_LEASE);
+    breakLine(() => 'cut');
+
+    await jobs.getByRole('row', { name: /^nightly.* died the process/ }).waitFor(AFTER_A_LEASE);
+    await jobs.getByRole('link', { name: /^Schedules ?!/ }).waitFor();
+    await page.getByRole('row', { name: /^api .*colleague and 1 more ?1 dead/ }).waitFor();
+    await page.getByRole('link', { name: 'api' }).click();
+    const dead = page.locator('li.dead');
+    await dead.getByRole('button', { name: 'Release…' }).click();
+    await page.getByRole('dialog').getByRole('button', { name: 'Release' }).click();
+    await page.getByText('Removed the hold of victim, whose lease was over.').waitFor();
+    await dead.waitFor({ state: 'detached' });
+    const { holders } = await semaphore(colleague, 'api', { permits: 3 }).explain();
+    expect(holders).toMatchObject([{ label: 'colleague' }]);
   });
 
   it('tells the current lease of a frozen holder, until that holder is gone', async () => {

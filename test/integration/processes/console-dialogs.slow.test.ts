@@ -5,7 +5,10 @@ import { schedule, scheduleControl } from '../../../lib/api/schedule.ts';
 import { chainOf } from '../../../lib/config/chain.ts';
 import { config } from '../../../lib/config/index.ts';
 import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';
+import { endings } from '../../../lib/locks/endings.ts';
 import { abandonSchedule } from '../../support/features/abandoned-schedule.ts';
+import { allowWarning } from '../../support/stage/warnings.ts';
+import { passOn } from '../../support/system/wire-server.ts';
 import { startBrowser } from './support/browser.ts';
 import { openDialog, startScene } from './support/console-scene.ts';
 
@@ -26,6 +29,30 @@ describe('a dialog of the console', { timeout: TIME_LIMIT_MS }, () => {
     await limits.publish(2, { rollout });
     return { limits, page: await scene.open('document/limits') };
   }
+
+  it('does not credit a holder with an immediate end whose response was lost', async () => {
+    allowWarning('HOLDFAST_HOLD_LOST');
+    const { table, colleague, breakLine, open } = await startScene(browser);
+    await colleague.lock('deploy').acquire({ leaseMs: 600_000 });
+    const page = await open('held/lock/deploy');
+    const { dialog, confirm } = await openDialog(page, 'Release');
+    await dialog.getByLabel('End it immediately').check();
+    // Only the scans get through after the end, so that its record is never written.
+    let isEnded = false;
+    breakLine(async (request) => {
+      if (isEnded) return request.operation === 'Scan' ? undefined : 'cut';
+      if (request.operation !== 'PutItem') return undefined;
+      await passOn(table, request);
+      isEnded = true;
+      return 'cut';
+    });
+    await confirm();
+    const changes = page.locator('.change-sets li li');
+    expect(await changes.textContent()).toBe(
+      'colleague lost lock deploy: an operator ended the hold',
+    );
+    expect(await endings(colleague, 'deploy')).toEqual([]);
+  });
 
   it('refuses a rollback after a publication that it has not shown', async () => {
     const { colleague, open } = await startScene(browser);

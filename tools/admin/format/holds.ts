@@ -1,10 +1,17 @@
 /** What the command line and the console say about holds and claims. */
 import type { EvictionRecord } from '../../../lib/core/hold/row/eviction-rows.ts';
+import type { HolderView } from '../scan/overview.ts';
 import { duration, isoTime, printable } from './text.ts';
 
 export function describeCause({ cause, isConfirmed }: EvictionRecord): string {
   if (cause === 'ended-by-force') return 'ended by an operator';
   return isConfirmed ? 'lease expired, taken over' : 'lease expired, takeover unconfirmed';
+}
+
+/** Follows a holder in a table of the command line. */
+export function markHolder({ endsAt, isEnding }: HolderView, at: number): string {
+  if (endsAt < at) return ' (dead)';
+  return isEnding ? ' (ending)' : '';
 }
 
 /** The table has no entry for a caller that waits behind another caller of its own process. */
@@ -18,22 +25,29 @@ export const END_OVERLAP =
 export const BEYOND_NOTICE =
   "Nothing renews this hold, so its holder can't be told to stop, and would work beside the next one.";
 
+/** State of a hold after an operator has ended it. An `expired` one is removed too. */
+export type EndOutcome = 'removed' | 'ending' | 'expired';
+
 /** Says what an operator's end has done to a holder. */
-export function describeEnd(who: string, holder: { readonly needsImmediate?: true }): string {
+export function describeEnd(
+  who: string,
+  holder: { readonly needsImmediate?: true },
+  outcome: EndOutcome,
+): string {
+  if (outcome === 'expired') return `Removed the hold of ${printable(who)}, whose lease was over.`;
   return holder.needsImmediate
     ? `Took it from ${printable(who)}, which was not told.`
     : `Told ${printable(who)} to release it.`;
 }
 
-/** State of a hold after an operator has ended it. */
-export type EndOutcome = 'removed' | 'ending' | 'expired';
+const FREED = 'Others can acquire it now. Only a fence or a guard stops writes of the old holder.';
 
 export const END_OUTCOMES: Readonly<Record<EndOutcome, string>> = {
-  removed: 'Others can acquire it now. Only a fence or a guard stops writes of the old holder.',
+  removed: FREED,
   ending:
     'Others can acquire it when the holder has noticed, even if its work goes on, ' +
     'or when its lease is over.',
-  expired: 'Its lease was over already, so the next process to ask takes it over.',
+  expired: FREED,
 };
 
 /**

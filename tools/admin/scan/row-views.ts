@@ -14,11 +14,19 @@ import { statusOf } from '../../../lib/core/holdable/holdable.ts';
 import { type Attributes, stringOf } from '../../../lib/core/table/attribute.ts';
 import { decodeItem } from '../../../lib/core/table/codec.ts';
 import { holdSortKey, MEMBER } from '../../../lib/core/table/schema.ts';
-import { hasExpired, type MemberRow, membersOf } from '../../../lib/group/rows.ts';
+import { lastSequence } from '../../../lib/group/member/sequence.ts';
+import {
+  hasExpired,
+  isPresent,
+  type MemberRow,
+  memberRowOf,
+  membersOf,
+} from '../../../lib/group/rows.ts';
 import type {
   DocumentView,
   GroupView,
   HeldResource,
+  MemberView,
   SequenceView,
   SessionView,
 } from './overview.ts';
@@ -116,23 +124,37 @@ export function sessionOf({ name, sortKey, item }: Place): Omit<SessionView, 'ho
   };
 }
 
-/** @param at time by which members count as dead */
-export function groupView(name: string, rows: readonly MemberRow[], at: number): GroupView {
-  const ends = new Map(rows.map((row) => [row.member, endOf(row)]));
-  const all = membersOf(rows).map((member) => ({ ...member, endsAt: ends.get(member) ?? 0 }));
-  const removed = rows
-    .filter((row) => hasExpired(row) && at < (row.endedAt ?? 0) + REMOVED_MEMBER_SHOWN_MS)
-    .map((row) => ({
-      ...row.member,
-      id: row.id,
-      incarnation: row.incarnation,
-      endsAt: endOf(row),
-    }));
-  return {
-    name,
-    members: all.filter(({ endsAt }) => endsAt >= at),
-    dead: [...all.filter(({ endsAt }) => endsAt < at), ...removed],
-  };
+/** The row of an incarnation, with the label of its process. */
+export type LabeledMemberRow = MemberRow & Pick<MemberView, 'label'>;
+
+export function labeledMemberRowOf(item: Attributes): LabeledMemberRow {
+  return { ...memberRowOf(item), label: stringOf(item.label) };
+}
+
+/**
+ * Lists each id once. A member that has outlived its lease joins again under its id, while the row of
+ * its dead incarnation stays.
+ *
+ * @param at time by which members count as dead
+ */
+export function groupView(name: string, rows: readonly LabeledMemberRow[], at: number): GroupView {
+  const rowsByMember = new Map(rows.map((row) => [row.member, row]));
+  const members = membersOf(rows).flatMap((member) => {
+    const row = rowsByMember.get(member) as LabeledMemberRow;
+    return endOf(row) < at ? [] : { ...member, label: row.label, endsAt: endOf(row) };
+  });
+  const oldestFirst = rows.toSorted((one, other) => lastSequence(one) - lastSequence(other));
+  const newest = new Map(oldestFirst.map((row) => [row.id, row]));
+  for (const { id } of members) newest.delete(id);
+  const wasJustRemoved = (row: MemberRow) =>
+    hasExpired(row) && at < (row.endedAt ?? 0) + REMOVED_MEMBER_SHOWN_MS;
+  const dead = [...newest.values()]
+    .filter((row) => isPresent(row) || wasJustRemoved(row))
+    .map((row) => {
+      const { member, id, incarnation, label } = row;
+      return { ...member, id, incarnation, label, endsAt: endOf(row) };
+    });
+  return { name, members, dead };
 }
 
 /** What is shown of a version, which leaves out its document of up to 300 KB. */

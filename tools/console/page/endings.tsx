@@ -2,6 +2,7 @@ import type { HeldKind } from '../../../lib/core/hold/kinds.ts';
 import type { EvictionRecord } from '../../../lib/core/hold/row/eviction-rows.ts';
 import type { Resource } from '../../../lib/core/request/client.ts';
 import { describeCause } from '../../admin/format/holds.ts';
+import { isMembership } from '../../admin/format/parts.ts';
 import { kindOf, printable } from '../../admin/format/text.ts';
 import type { Overview } from '../../admin/scan/overview.ts';
 import { linkOf } from './held.tsx';
@@ -62,6 +63,8 @@ function Endings({ endings, hasLinks }: EndingsProps) {
           )}
           <td>
             <Name text={ending.label} />
+            {!hasLinks && ending.part !== undefined && <small>{printable(ending.part)}</small>}
+            {isMembership(ending) && <small>as a member</small>}
             <small>token {ending.token}</small>
           </td>
           <td>

@@ -1,5 +1,6 @@
 import type { Resource } from '../../../lib/core/request/client.ts';
 import { UNLISTED_CALLERS } from '../../admin/format/holds.ts';
+import { isMembership } from '../../admin/format/parts.ts';
 import { formatCommand } from '../../admin/format/shell-command.ts';
 import { duration, printable } from '../../admin/format/text.ts';
 import {
@@ -8,7 +9,7 @@ import {
   type HolderView,
   type Overview,
 } from '../../admin/scan/overview.ts';
-import { Name, Relative, Since, Table } from './parts.tsx';
+import { Name, Part, Relative, Since, Table } from './parts.tsx';
 import { linkTo, replaceRoute } from './route.ts';
 import { EmptyList } from './whereabouts.tsx';
 
@@ -103,16 +104,20 @@ function Headline({ overview: { held, at } }: { readonly overview: Overview }) {
       </header>
     );
   }
-  const [holder] = first.holders;
+  const holder = first.holders.find((each) => isDead(each, at)) ?? first.holders[0];
+  const subject = (
+    <>
+      <Name text={first.name} />
+      <Part part={first.part} />
+    </>
+  );
   return (
     <header class="headline">
       <h1>
         {awaited.some(({ moreWaiting }) => moreWaiting) && 'About '}
         {count(waiting, 'process is', 'processes are')} waiting for{' '}
         {awaited.length === 1 ? (
-          <a href={linkOf(first)}>
-            <Name text={first.name} />
-          </a>
+          <a href={linkOf(first)}>{subject}</a>
         ) : (
           `${awaited.length} resources`
         )}
@@ -120,7 +125,7 @@ function Headline({ overview: { held, at } }: { readonly overview: Overview }) {
       {holder !== undefined && (
         <p>
           <Name text={holder.label} /> {isDead(holder, at) ? 'died holding ' : 'has held '}
-          {awaited.length === 1 ? 'it' : <Name text={first.name} />}
+          {awaited.length === 1 ? 'it' : subject}
           {!isDead(holder, at) && (
             <>
               {' '}
@@ -134,7 +139,12 @@ function Headline({ overview: { held, at } }: { readonly overview: Overview }) {
   );
 }
 
-function HeldRow({ resource, at }: { readonly resource: HeldResource; readonly at: number }) {
+interface RowProps {
+  readonly resource: HeldResource;
+  readonly at: number;
+}
+
+function HeldRow({ resource, at }: RowProps) {
   const { kind, name, part, holders } = resource;
   const [holder] = holders;
   return (
@@ -144,35 +154,44 @@ function HeldRow({ resource, at }: { readonly resource: HeldResource; readonly a
           <Name text={name} />
         </a>
         {part !== undefined && <small> {printable(part)}</small>}
+        {isMembership(resource) && <small>members</small>}
         <small class="narrow">{kind}</small>
       </td>
       <td class="wide soft">{kind}</td>
       <td>
-        {holder === undefined ? (
-          <span class="soft">none</span>
-        ) : (
-          <>
-            <Name text={holder.label} />
-            {isDead(holder, at) && <span class="badge bad">dead</span>}
-            {holder.isEnding && <span class="badge waits">ending</span>}
-            {holders.length > 1 && <span class="soft"> and {holders.length - 1} more</span>}
-            {kind === CLAIMS && (
-              <small>
-                ends <Relative at={holder.endsAt} />
-              </small>
-            )}
-            <small class="narrow">
-              for <HeldFor holder={holder} at={at} />
-            </small>
-          </>
-        )}
+        <HeldBy resource={resource} at={at} />
       </td>
       <td class="wide">{holder !== undefined && <HeldFor holder={holder} at={at} />}</td>
       <td>
-        {waiterCount(resource) > 0 && <Waiting resource={resource} />}
-        {resource.deadWaiters && <small>{resource.deadWaiters.length} dead</small>}
+        <Waiting resource={resource} />
       </td>
     </tr>
+  );
+}
+
+/** Names the first holder, and counts the others. */
+export function HeldBy({ resource: { kind, holders }, at }: RowProps) {
+  const [holder, ...others] = holders;
+  if (holder === undefined) return <span class="soft">none</span>;
+  const deadCount = others.filter((each) => isDead(each, at)).length;
+  const endingCount = others.filter(({ isEnding }) => isEnding).length;
+  return (
+    <>
+      <Name text={holder.label} />
+      {isDead(holder, at) && <span class="badge bad">dead</span>}
+      {holder.isEnding && <span class="badge waits">ending</span>}
+      {others.length > 0 && <span class="soft"> and {others.length} more</span>}
+      {deadCount > 0 && <span class="badge bad">{deadCount} dead</span>}
+      {endingCount > 0 && <span class="badge waits">{endingCount} ending</span>}
+      {kind === CLAIMS && (
+        <small>
+          ends <Relative at={holder.endsAt} />
+        </small>
+      )}
+      <small class="narrow">
+        for <HeldFor holder={holder} at={at} />
+      </small>
+    </>
   );
 }
 
@@ -182,7 +201,16 @@ export function HeldFor({ holder, at }: { readonly holder: HolderView; readonly 
   return isDead(holder, at) ? <span>{duration(endsAt - since)}</span> : <Since at={since} />;
 }
 
-function Waiting({ resource }: { readonly resource: HeldResource }) {
+export function Waiting({ resource }: Pick<RowProps, 'resource'>) {
+  return (
+    <>
+      {waiterCount(resource) > 0 && <LivingWaiters resource={resource} />}
+      {resource.deadWaiters && <small>{resource.deadWaiters.length} dead</small>}
+    </>
+  );
+}
+
+function LivingWaiters({ resource }: Pick<RowProps, 'resource'>) {
   const { waiting: labels } = resource;
   const named = labels.slice(0, WAITERS_NAMED);
   return (
@@ -279,8 +307,8 @@ export function count(number: number, one: string, many: string): string {
   return `${number.toLocaleString()} ${number === 1 ? one : many}`;
 }
 
-function matches({ kind, name, holders, waiting }: HeldResource, text: string): boolean {
-  const words = [kind, name, ...holders.map(({ label }) => label), ...waiting];
+function matches({ kind, name, part = '', holders, waiting }: HeldResource, text: string): boolean {
+  const words = [kind, name, part, ...holders.map(({ label }) => label), ...waiting];
   return words.some((word) => includes(word, text));
 }
 

@@ -7,6 +7,7 @@ import {
   END_OVERLAP,
   UNLISTED_CALLERS,
 } from '../../admin/format/holds.ts';
+import { hasParts, isMembership } from '../../admin/format/parts.ts';
 import { jsonLines, kindOf, printable } from '../../admin/format/text.ts';
 import type { HeldResource, HolderView } from '../../admin/scan/overview.ts';
 import type { ChangeSet } from '../scanner.ts';
@@ -14,12 +15,13 @@ import { Action, type Fields } from './action.tsx';
 import { RecentChanges } from './changes.tsx';
 import { mutate } from './client.ts';
 import { ResourceEndings } from './endings.tsx';
-import { isDead, waiterCount } from './held.tsx';
+import { count, isDead, waiterCount } from './held.tsx';
+import { HeldParts } from './held-parts.tsx';
 import { Value } from './leaders.tsx';
 import { useLive } from './live.ts';
 import { OnceLookup, OnceOutcome } from './once.tsx';
 import { useOperator } from './operator.ts';
-import { ByCommand, Empty, Failure, Moment, Name, Since } from './parts.tsx';
+import { ByCommand, Empty, Failure, Moment, Name, Part, Since } from './parts.tsx';
 import { linkTo } from './route.ts';
 import { useTime } from './time.ts';
 
@@ -33,12 +35,17 @@ interface ResourceProps {
   readonly changeSets: readonly ChangeSet[];
 }
 
+/** The units of other kinds are places in a row, which mean nothing to an operator. */
+const KINDS_WITH_UNITS: readonly string[] = ['semaphore', 'quota'];
+
 /** A lock or anything else that can be held, with its holders and waiters. */
 export function ResourceView({ kind, name, part, changeSets }: ResourceProps) {
   const address = { kind, name, ...(part !== undefined && { part }) };
   const { data: resource, at, failure, refresh } = useLive('thing', address, () => POLL_MS);
   const { holders = [], waiting = [], free = 0 } = resource ?? {};
   const isOnce = kind === 'once';
+  const hasOnlyParts = hasParts(address) && holders.length === 0;
+  const showsFree = free > 0 && KINDS_WITH_UNITS.includes(kind);
   return (
     <>
       <header class="headline">
@@ -46,13 +53,19 @@ export function ResourceView({ kind, name, part, changeSets }: ResourceProps) {
         <h1>
           <Name text={name} />
         </h1>
-        {resource !== undefined && !isOnce && <Sentence resource={resource} at={at} />}
+        {resource !== undefined && !isOnce && !hasOnlyParts && (
+          <Sentence resource={resource} at={at} />
+        )}
       </header>
       {isOnce ? <OnceOutcome name={name} /> : <Failure failure={failure} />}
+      {hasParts(address) && <HeldParts kind={kind} name={name} whole={resource} />}
       <div class="sides">
         {holders.length > 0 && (
           <section>
-            <h2>Held by {free > 0 && <span class="soft">({free} free)</span>}</h2>
+            <h2>
+              {isMembership(address) ? 'Members' : 'Held by'}{' '}
+              {showsFree && <span class="soft">({free} free)</span>}
+            </h2>
             <ul class="rail">
               {holders.map((holder) => (
                 <Holder
@@ -112,10 +125,16 @@ function Sentence({
 }) {
   const holder = resource?.holders[0];
   if (resource === null || holder === undefined) return <p>No process holds it.</p>;
+  const { length } = resource.holders;
+  const deadCount = resource.holders.filter((each) => isDead(each, at)).length;
+  const dead = deadCount > 0 ? ` (${deadCount} dead)` : '';
+  if (isMembership(resource)) {
+    return <p>{`The set has ${count(length, 'member', 'members')}${dead}.`}</p>;
+  }
   return (
     <p>
-      {resource.holders.length > 1 ? (
-        `It has ${resource.holders.length} holders`
+      {length > 1 ? (
+        `It has ${length} holders${dead}`
       ) : (
         <>
           <Name text={holder.label} />{' '}
@@ -132,16 +151,12 @@ function Sentence({
 interface HolderProps {
   readonly resource: { readonly kind: string; readonly name: string; readonly part?: string };
   readonly holder: HolderView;
+  /** As of the last read: in an outage, the page can't tell who has renewed since. */
+  readonly hasDied: boolean;
   readonly refresh: () => Promise<void>;
 }
 
-/** @param hasDied as of the last read: in an outage, the page can't tell who has renewed since */
-function Holder({
-  resource,
-  holder,
-  hasDied,
-  refresh,
-}: HolderProps & { readonly hasDied: boolean }) {
+function Holder({ resource, holder, hasDied, refresh }: HolderProps) {
   const { label, since, endsAt, token, session, value, units, id } = holder;
   const { canWrite } = useOperator();
   return (
@@ -152,7 +167,9 @@ function Holder({
         </strong>
         {hasDied && <span class="badge bad">dead</span>}
         {holder.isEnding && <span class="badge waits">ending</span>}
-        {canWrite && <EndHold resource={resource} holder={holder} refresh={refresh} />}
+        {canWrite && (
+          <EndHold resource={resource} holder={holder} hasDied={hasDied} refresh={refresh} />
+        )}
       </div>
       {holder.isEnding && !hasDied && <RemainingLease endsAt={endsAt} />}
       <dl>
@@ -169,13 +186,20 @@ function Holder({
         <dd>
           <code>{token}</code>
         </dd>
-        {units > 1 && (
+        {resource.kind === 'read-write-lock' && (
+          <>
+            <dt>Side</dt>
+            <dd>{units > 1 ? 'write' : 'read'}</dd>
+          </>
+        )}
+        {units > 1 && KINDS_WITH_UNITS.includes(resource.kind) && (
           <>
             <dt>Units</dt>
             <dd>{units}</dd>
           </>
         )}
-        {value !== undefined && (
+        {/* Only a leader's value comes from the program. */}
+        {value !== undefined && resource.kind === 'election' && (
           <>
             <dt>Value</dt>
             <dd>
@@ -221,28 +245,46 @@ function RemainingLease({ endsAt }: Pick<HolderView, 'endsAt'>) {
   );
 }
 
-function EndHold({ resource, holder, refresh }: HolderProps) {
+function EndHold({ resource, holder, hasDied, refresh }: HolderProps) {
   const { id, label } = holder;
   const { rescan, notify } = useOperator();
   const risk = describeEndRisk(resource.kind);
   const end = async (fields: Fields) => {
     const immediate = fields.immediate !== undefined;
     const outcome = await mutate('end', { ...resource, id, immediate });
-    const told = describeEnd(label, holder);
+    const told = describeEnd(label, holder, outcome);
     // While the hold is ending, its entry on the page says the rest.
     notify(outcome === 'ending' ? told : `${told} ${END_OUTCOMES[outcome]}`);
     void rescan();
     await refresh();
   };
-  const question = (
+  const who = <Name text={label} />;
+  const what = (
     <>
-      Tell <Name text={label} /> to release <Name text={resource.name} />?
+      <Name text={resource.name} />
+      <Part part={resource.part} />
     </>
   );
+  const question = hasDied
+    ? ['Take ', what, ' from ', who, '?']
+    : ['Tell ', who, ' to release ', what, '?'];
   return (
     <Action label="Release" question={question} isHarmful run={end}>
       {risk !== undefined && <p class="warning">{risk}</p>}
-      {holder.needsImmediate ? (
+      {hasDied ? (
+        <p>Its lease is over. This removes the hold, as the next process to ask would.</p>
+      ) : (
+        <EndChoice holder={holder} />
+      )}
+    </Action>
+  );
+}
+
+/** Says when a living holder loses its hold, and offers to end it at once. */
+function EndChoice({ holder: { needsImmediate } }: Pick<HolderProps, 'holder'>) {
+  return (
+    <>
+      {needsImmediate ? (
         <p class="warning">{BEYOND_NOTICE}</p>
       ) : (
         <p>
@@ -250,11 +292,11 @@ function EndHold({ resource, holder, refresh }: HolderProps) {
         </p>
       )}
       <label class="choice">
-        <input type="checkbox" name="immediate" required={holder.needsImmediate === true} />
-        {holder.needsImmediate
+        <input type="checkbox" name="immediate" required={needsImmediate === true} />
+        {needsImmediate
           ? "End it immediately. I have made sure that the holder's work has stopped."
           : 'End it immediately, before the process has noticed.'}
       </label>
-    </Action>
+    </>
   );
 }

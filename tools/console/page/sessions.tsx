@@ -1,7 +1,7 @@
 import { duration } from '../../admin/format/text.ts';
 import type { Overview, SessionView } from '../../admin/scan/overview.ts';
 import { count, linkOf } from './held.tsx';
-import { Name, Table } from './parts.tsx';
+import { Name, Part, Table } from './parts.tsx';
 import { linkTo } from './route.ts';
 import { useTime } from './time.ts';
 import { EmptyList } from './whereabouts.tsx';
@@ -122,6 +122,7 @@ function Holds({ session, most }: { readonly session: SessionView; readonly most
         <li key={linkOf(resource)}>
           <a href={linkOf(resource)}>
             <span class="soft">{resource.kind}</span> <Name text={resource.name} />
+            <Part part={resource.part} />
           </a>
         </li>
       ))}

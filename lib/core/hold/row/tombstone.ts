@@ -47,6 +47,6 @@ export function revocation(row: Row, holder: Holder, isImmediate: boolean): Amen
 }
 
 /** Includes the token, because a waiter that never saw its grant acquires again with its id. */
-function markOf({ id, token }: Identity): string {
+export function markOf({ id, token }: Identity): string {
   return `${originalId(id).slice(-6)}@${token}`;
 }

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { schedule } from '../../../../lib/api/schedule.ts';
 import { findDeadRuns } from '../../../../tools/admin/dead-runs.ts';
-import { describeRunEnd, healthOf } from '../../../../tools/admin/format/schedules.ts';
+import { describeRunEnd, healthOf, isUnhealthy } from '../../../../tools/admin/format/schedules.ts';
 import { inspectSchedule } from '../../../../tools/admin/inspect.ts';
 import type { RunView, ScheduleView } from '../../../../tools/admin/scan/overview.ts';
 import { Stage } from '../../../support/stage/stage.ts';
@@ -27,6 +27,16 @@ test.each([false, true])('a run with overlap %s is dead only after its lease', a
 test('a run without a lock is dead, unless it may have started after the read of its lock', () => {
   const runs = [0, 59_000].map((startedAt) => ({ outcome: 'running', token: 1, startedAt }));
   expect(findDeadRuns({ runs } as unknown as ScheduleView, [], 60_000)).toEqual([runs[0]]);
+});
+
+test.each([
+  ['running', 'died'],
+  ['paused', 'paused'],
+])('a job that is %s is marked for a dead run beside a living one', (state, health) => {
+  const runs = [{ outcome: 'running', isDead: true }, { outcome: 'running' }];
+  const status = { state, cron: '0 3 * * *', runs } as unknown as ScheduleView;
+  expect([healthOf(status), isUnhealthy(status)]).toEqual([health, true]);
+  expect(isUnhealthy({ ...status, runs: status.runs.slice(1) })).toBe(false);
 });
 
 test.each([

@@ -1,8 +1,17 @@
 import { expect, it } from 'vitest';
+import { markOf } from '../../../../lib/core/hold/row/tombstone.ts';
 import type { Overview } from '../../../../tools/admin/scan/overview.ts';
 import { changesBetween } from '../../../../tools/console/changes.ts';
 
-const nothing = { held: [], sessions: [], groups: [], documents: [], schedules: [], endings: [] };
+const nothing = {
+  revoked: [],
+  held: [],
+  sessions: [],
+  groups: [],
+  documents: [],
+  schedules: [],
+  endings: [],
+};
 
 const LATER = 15_000;
 
@@ -112,6 +121,8 @@ const ending = (cause: string, token = 7) => ({ endings: [{ ...lock, label: 'a',
 
 it.each([
   ['an operator has ended it', holder, ending('ended-by-force'), 'revoked'],
+  ['only its row shows an end', holder, { revoked: [markOf(holder)] }, 'revoked'],
+  ['a later end may have replaced its mark', holder, { revoked: ['other@9'] }, 'gone'],
   ['it was told to end', { ...holder, isEnding: true }, {}, 'revoked'],
   ['it was taken over', holder, { at: 60_000, ...ending('taken-over') }, 'expired'],
   ['it was dead already', { ...holder, endsAt: 50 }, {}, 'expired'],
@@ -119,6 +130,31 @@ it.each([
   ['only an earlier hold was taken over', holder, ending('taken-over', 3), 'released'],
 ])('says why a holder is gone if %s', (_, old, after, event) => {
   expect(changes(heldBy(old), after)).toMatchObject([{ event, from: 'a' }]);
+});
+
+it('reports a release in a row whose ends are older than the last scan', () => {
+  const old = { revoked: ['other@3'] };
+  expect(changes({ ...heldBy(holder), ...old }, old)).toMatchObject([{ event: 'released' }]);
+});
+
+it('reports the members of a set of partitions as joining and leaving', () => {
+  const [before, after] = ['a/1', 'b/1'].map((id) => held([id], [], 'partitions'));
+  expect(changes(before ?? {}, after ?? {})).toMatchObject([
+    { event: 'left', from: 'a' },
+    { event: 'joined', to: 'b' },
+  ]);
+});
+
+it('reports a new incarnation with its server, and no death that was over before', () => {
+  const member = { id: 'x7', state: 'active', address: '10.0.0.7', label: 'web/1', endsAt: LATER };
+  const group = (members: readonly object[], dead: readonly object[] = []) => ({
+    groups: [{ name: 'resizers', members, dead }],
+  });
+  const [first, second] = ['1', '2'].map((incarnation) => ({ ...member, incarnation }));
+  expect(changes(group([{ ...first }]), group([{ ...second }]))).toMatchObject([
+    { event: 'rejoined', to: 'x7', server: '10.0.0.7, web/1' },
+  ]);
+  expect(changes({}, group([], [{ ...first, endsAt: 50 }]))).toEqual([]);
 });
 
 it('reports a dead holder once, and its successor apart from it', () => {

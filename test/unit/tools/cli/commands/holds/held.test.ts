@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { once, onceControl } from '../../../../../../lib/api/once.ts';
 import { exportHold, semaphore } from '../../../../../../lib/api/recipes.ts';
 import { counterOf } from '../../../../../../lib/core/hold/row/tickets.ts';
 import type { Holdfast } from '../../../../../../lib/index.ts';
@@ -115,6 +116,30 @@ test('end says if the lock is free yet, and history says who lost it', async () 
   expect((await history(holdfast, 'lock', 'stuck', 20)).text).toMatch(line);
   expect((await list(contextOf(holdfast), 'endings')).text).toMatch(line);
 });
+
+test.each(['lock', 'once'])(
+  'show marks the dead holder of a %s, and end removes it',
+  async (kind) => {
+    const stage = new Stage();
+    const [worker, operator] = await stage.processes('worker', 'operator');
+    const hang = () => new Promise<void>(() => {});
+    void (kind === 'once'
+      ? once(worker.holdfast, 'it', hang)
+      : worker.holdfast.lock('it').using(hang));
+    await stage.advance(20_000);
+    const context = contextOf(operator.holdfast);
+    expect((await stage.run(show(context, kind, 'it'))).text).not.toContain('dead');
+    worker.clock.stop();
+    await stage.advance(60_000);
+    expect((await stage.run(show(context, kind, 'it'))).text).toContain('(dead)');
+    const target = { kind, name: 'it', id: undefined };
+    const { text } = await stage.run(end(context, target, { yes: true, all: true }));
+    expect(text).toMatch(/^Removed the hold of worker\S*, whose lease was over/);
+    expect(await stage.run(show(context, kind, 'it'))).toMatchObject({ exitCode: 1 });
+    const status = await stage.run(onceControl(operator.holdfast, 'it').status());
+    expect(status?.state).toBe(kind === 'once' ? 'died' : undefined);
+  },
+);
 
 test('waiters that do not fit into the queue are counted, with and without a scan', async () => {
   const stage = new HoldStage();
