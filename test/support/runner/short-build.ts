@@ -8,6 +8,7 @@ export const IS_SHORT_BUILD = process.env.HOLDFAST_SHORT_BUILD === 'true';
 export const RELEASE_ONLY: readonly string[] = [
   // They need Chromium, mosquitto, zsh or fish.
   'test/integration/processes/command-line.slow.test.ts',
+  'test/integration/processes/console-accessibility.slow.test.ts',
   'test/integration/processes/console-deaths.slow.test.ts',
   'test/integration/processes/console-dialogs.slow.test.ts',
   'test/integration/processes/console-editor.slow.test.ts',

@@ -151,7 +151,8 @@ function Dialog({ label, question, children, isHarmful, run, attempt, onClose }:
         <button
           type="button"
           class={isHarmful ? 'harmful' : 'primary'}
-          disabled={isBusy}
+          // A disabled button would lose the focus, which the user needs for another attempt.
+          aria-disabled={isBusy}
           onClick={act}
         >
           {label}

@@ -114,7 +114,7 @@ function Text({ name, head, current, refresh }: TextProps) {
       <div class="title">
         <h2>{version === 0 ? 'No document' : `Version ${version}`}</h2>
         {canWrite && (
-          <button type="button" onClick={edit}>
+          <button type="button" data-takes-focus onClick={edit}>
             Edit
           </button>
         )}

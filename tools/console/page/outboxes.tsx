@@ -16,7 +16,10 @@ export function OutboxesView({ overview: { outboxes } }: { readonly overview: Ov
           No outboxes yet. To send a message if its transaction commits:
         </EmptyList>
       ) : (
-        <Table title="Outboxes" columns={{ Outbox: '', State: '', Due: '', Later: '' }}>
+        <Table
+          title="Outboxes"
+          columns={{ Outbox: '', State: '', Due: 'short', Later: 'wide short' }}
+        >
           {outboxes.map((outbox) => (
             <tr key={outbox.name} class="wrapping">
               <td>
@@ -31,8 +34,9 @@ export function OutboxesView({ overview: { outboxes } }: { readonly overview: Ov
               <td>
                 {outbox.due.toLocaleString()}
                 {outbox.due > 0 && <small>for up to {duration(outbox.oldestMs)}</small>}
+                <small class="narrow">{outbox.later.toLocaleString()} later</small>
               </td>
-              <td>{outbox.later.toLocaleString()}</td>
+              <td class="wide">{outbox.later.toLocaleString()}</td>
             </tr>
           ))}
         </Table>

@@ -6,6 +6,16 @@ import { IS_SHORT_BUILD } from '../../../support/runner/short-build.ts';
 
 const NAMES = ['chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable'];
 
+/** The browser must send no requests of its own. Playwright adds `--headless` and an empty profile. */
+const FLAGS = [
+  '--disable-gpu',
+  '--disable-quic',
+  '--no-first-run',
+  '--disable-background-networking',
+  '--disable-component-update',
+  '--disable-sync',
+];
+
 /** Starts the browser that is installed on this machine. @throws if there is none */
 export async function startBrowser(): Promise<Browser> {
   // Otherwise the file would pass wherever a browser happens to be installed.
@@ -21,7 +31,7 @@ export async function startBrowser(): Promise<Browser> {
         'Install Chromium, for example with `apt-get install chromium`.',
     );
   }
-  return chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-quic'] });
+  return chromium.launch({ executablePath, args: FLAGS });
 }
 
 /** Opens a console for the rest of the test, and waits for its first scan. */
