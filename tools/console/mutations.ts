@@ -62,7 +62,7 @@ async function end(
     const isReleased =
       (await inspectClaims(holdfast, name)) !== undefined &&
       (await commit(() => releaseClaim(holdfast, name, seen)));
-    return isReleased ? 'removed' : 'expired';
+    return isReleased ? 'removed' : 'absent';
   }
   const found = await inspectResource(holdfast, resource, { allowsUnknownEnds: true });
   if (!found?.holders.some((holder) => holder.id === id)) {

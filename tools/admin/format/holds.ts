@@ -25,8 +25,8 @@ export const END_OVERLAP =
 export const BEYOND_NOTICE =
   "Nothing renews this hold, so its holder can't be told to stop, and would work beside the next one.";
 
-/** State of a hold after an operator has ended it. An `expired` one is removed too. */
-export type EndOutcome = 'removed' | 'ending' | 'expired';
+/** State of a hold after an operator's end. An `expired` one is removed too, an `absent` one was gone. */
+export type EndOutcome = 'removed' | 'ending' | 'expired' | 'absent';
 
 /** Says what an operator's end has done to a holder. */
 export function describeEnd(
@@ -34,6 +34,7 @@ export function describeEnd(
   holder: { readonly needsImmediate?: true },
   outcome: EndOutcome,
 ): string {
+  if (outcome === 'absent') return `The hold of ${printable(who)} had ended already.`;
   if (outcome === 'expired') return `Removed the hold of ${printable(who)}, whose lease was over.`;
   return holder.needsImmediate
     ? `Took it from ${printable(who)}, which was not told.`
@@ -48,6 +49,7 @@ export const END_OUTCOMES: Readonly<Record<EndOutcome, string>> = {
     'Others can acquire it when the holder has noticed, even if its work goes on, ' +
     'or when its lease is over.',
   expired: FREED,
+  absent: 'Another process may have acquired it since.',
 };
 
 /**

@@ -141,6 +141,19 @@ test.each(['lock', 'once'])(
   },
 );
 
+test('end claims to have told none of several dead holders', async () => {
+  const stage = new Stage();
+  for (const { holdfast, clock } of await stage.processes('first', 'second')) {
+    await stage.run(semaphore(holdfast, 'pool', { permits: 2 }).acquire());
+    clock.stop();
+  }
+  await stage.advance(60_000);
+  const context = contextOf(stage.process('operator').holdfast);
+  const target = { kind: 'semaphore', name: 'pool', id: undefined };
+  const { text } = await stage.run(end(context, target, { yes: true, all: true }));
+  expect(text).toMatch(/^Removed the hold of first.*\nThe hold of second\S* had ended already/);
+});
+
 test('waiters that do not fit into the queue are counted, with and without a scan', async () => {
   const stage = new HoldStage();
   const { holdfast, holds } = stage.process('holder');
