@@ -19,20 +19,20 @@ export const failLater: Branch = async (context) => {
 };
 export const forever = () => new Promise<never>(() => undefined);
 
-/** Creates a table, on which executions contend for the lock `it`. */
-export function open(library: Library) {
+/** Creates a table, on which executions contend for the lock with this name. */
+export function open(library: Library, name = 'it') {
   const engine = new library.MemoryEngine({ clock });
   const observer = new library.Holdfast({ engine, clock, label: 'observer', mode: 'service' });
   return {
     engine,
-    lock: observer.lock('it'),
+    lock: observer.lock(name),
     run: (work: Execution['work'], more: Partial<Execution> = {}) =>
       execute({ library, engine, work, ...more }),
     /** Runs one block on the lock, and returns its result or the fields of its error. */
     block: (body: Body, options: Partial<DurableOptions> = {}, more: Partial<Execution> = {}) => {
       const work: Execution['work'] = (holdfast, context) =>
         library
-          .usingDurably(context, holdfast.lock('it'), body, { ...HOUR, ...options })
+          .usingDurably(context, holdfast.lock(name), body, { ...HOUR, ...options })
           .catch(describeError);
       return execute({ library, engine, work, ...more });
     },

@@ -19,7 +19,8 @@ const wait: Branch = (context) => context.wait({ minutes: 1 });
 /** Runs a block that suspends after the shape, and tells whether its lock stays held. */
 async function keepsLock(library: Library, shape: Shape, more: Partial<Execution> = {}) {
   allowWarning('HOLDFAST_STILL_RUNNING');
-  const { run, lock } = open(library);
+  // A process gives each warning once, and another file expects the one about the lock `it`.
+  const { run, lock } = open(library, 'outer');
   const work: Execution['work'] = (holdfast, context) => {
     let count = 0;
     const use = (name: string, context: DurableContext, branch: Branch) =>
@@ -28,7 +29,7 @@ async function keepsLock(library: Library, shape: Shape, more: Partial<Execution
       const name = `inner/${count++}`;
       return (child) => use(name, child, branch);
     };
-    return use('it', context, async (child) => {
+    return use('outer', context, async (child) => {
       await shape(child, inner);
       return wait(child).then(() => 'done');
     });
