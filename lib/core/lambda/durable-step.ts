@@ -1,5 +1,4 @@
 import { AsyncResource } from 'node:async_hooks';
-import { types } from 'node:util';
 import { isRecord } from '../util/record.ts';
 
 /** True for the event of an invocation of a durable execution. */
@@ -19,7 +18,8 @@ export function isDurableEvent(event: unknown): boolean {
 export function isInDurableStep(): boolean {
   const resource = new AsyncResource('holdfast');
   const members = Object.getOwnPropertySymbols(resource).map((key) => Reflect.get(resource, key));
-  const stores: Map<unknown, unknown> | undefined = members.find(types.isMap);
+  // Node's own kind of map is no instance of `Map`.
+  const stores: Map<unknown, unknown> | undefined = members.find((each) => each?.values);
   return [...(stores?.values() ?? [])].some(isStepStore);
 }
 

@@ -1,6 +1,6 @@
 import type { Hold } from '../hold/hold.ts';
 import { isPlainObject } from '../table/value.ts';
-import { HoldfastError } from '../util/errors.ts';
+import { InvalidArgumentError } from '../util/errors.ts';
 import { escapeName } from '../util/escape.ts';
 
 const LEFT_OPEN =
@@ -16,7 +16,8 @@ const LEFT_OPEN =
 export function refuseLeftConversion(hold: Hold, result: unknown): void {
   const { latest } = hold.state;
   if (latest === hold || latest.ended !== undefined || contains(result, latest)) return;
-  throw new HoldfastError('invalid-argument', `${escapeName(hold.name)}: ${LEFT_OPEN}`);
+  const message = `${escapeName(hold.name)}: ${LEFT_OPEN}`;
+  throw new InvalidArgumentError('body', 'a callback that ends its holds', undefined, message);
 }
 
 /** True if the result is the hold, or has it in its arrays and plain objects. */
