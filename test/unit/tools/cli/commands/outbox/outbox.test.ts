@@ -126,6 +126,16 @@ test('show outbox shortens a long list, but not its JSON', async () => {
   expect(JSON.parse((await run('show outbox emails --json')).stdout).messages).toHaveLength(52);
 });
 
+test('the commands that show outbox advises work for an id that begins with a dash', async () => {
+  const { run, store } = await openTable();
+  await store('emails', '-yes');
+  const advised = (await run('show outbox emails')).stdout.match(/(?<=: holdfast ).*/g) ?? [];
+  const [read = '', drop = ''] = advised.map((line) => line.replace('<id>', '-yes'));
+  expect((await run(read)).stdout).toContain('ada@');
+  const terminal = agreeingAfter(async () => {});
+  expect((await run(drop, terminal)).stdout).toBe('Dropped 1 message.\n');
+});
+
 describe('drop message', () => {
   const idsOf = async ({ run }: Awaited<ReturnType<typeof openTable>>, name: string) =>
     JSON.parse((await run(`show outbox ${name} --json`)).stdout)?.messages.map(
