@@ -21,6 +21,11 @@ export const UPGRADE_STEPS: readonly UpgradeStep[] = [
     find: 'pages: value.pages * 2 }',
     replace: 'pages: (value.pages ?? fallback.pages) * 2 }',
   },
+  {
+    path: 'docs/start/first-hour.md',
+    find: 'const { perSecond } =',
+    replace: 'const { perSecond = 1 } =',
+  },
   // An update requires its item.
   {
     path: 'docs/start/testing.md',
