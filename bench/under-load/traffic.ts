@@ -18,7 +18,7 @@ export interface Load {
   readonly clients?: number;
 }
 
-export interface Answer {
+export interface Sample {
   readonly request: number;
   readonly fromMs: number;
   readonly toMs: number;
@@ -35,7 +35,7 @@ export interface Period {
 
 /** Sends requests to a handler, and keeps their answers. */
 export class Traffic {
-  readonly answers: Answer[] = [];
+  readonly answers: Sample[] = [];
   readonly #world: LoadWorld;
   readonly #handler: Handler;
   readonly #sent: Promise<void>[] = [];
@@ -108,7 +108,7 @@ export class Traffic {
 
   #send(): Promise<void> {
     const [request, fromMs] = [this.#sent.length, this.#world.nowMs];
-    const note = (outcome: Answer['outcome'], error?: unknown) => {
+    const note = (outcome: Sample['outcome'], error?: unknown) => {
       const toMs = this.#world.nowMs;
       if (this.#sent.length - this.answers.length > BACKLOG) this.#backlogUntilMs = toMs;
       this.answers.push({ request, fromMs, toMs, outcome, error });

@@ -61,11 +61,11 @@ function naming(photos: readonly Item[], { uploads, names }: Evidence): Fact {
   const kept = names.before.filter((old) =>
     names.after.some((now) => serverName(now) === serverName(old) && now.address === old.address),
   );
-  const isKept = kept.length === names.before.length;
+  const hasAllNames = kept.length === names.before.length;
   const servers = `${kept.length} of ${names.before.length} servers kept their names`;
   return {
     problem: 'naming',
-    held: isRight && isKept && photos.length > 0 && photos.length === uploads.length,
+    held: isRight && hasAllNames && photos.length > 0 && photos.length === uploads.length,
     proof: `${servers}; ${uploads.length} uploads have the numbers 1 to ${photos.length}`,
   };
 }

@@ -49,7 +49,7 @@ const CONTROLS: Record<keyof typeof RULES, readonly [bug: MutantName, call: stri
     'Latch.remaining',
   ],
   'an outage ends the calls of a crowd about as soon as a single one': [
-    'each-turn-sits-out-the-outage',
+    'each-caller-sits-out-the-outage',
     'Config.publish',
   ],
   'close() ends a wait, and leaves nothing in the way of others': [

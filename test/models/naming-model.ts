@@ -65,11 +65,15 @@ export class NamingModel {
   }
 
   /** An owner may also release a claim that has ended, until another owner takes the name. */
-  release(spelling: string, owner: string, { isKept }: { readonly isKept: boolean }): boolean {
+  release(
+    spelling: string,
+    owner: string,
+    { isReserved }: { readonly isReserved: boolean },
+  ): boolean {
     const form = FORMS[spelling] as string;
     const claim = this.#claims.get(form);
     if (claim?.owner !== owner || claim.name === undefined) return false;
-    if (isKept) this.#claims.set(form, { owner, isLeased: true });
+    if (isReserved) this.#claims.set(form, { owner, isLeased: true });
     else this.#claims.delete(form);
     return true;
   }

@@ -106,11 +106,11 @@ const acquire = command('acquire', {}, async (model, fleet, { place }) => {
 
 const COMMANDS = [
   ...[claim, claim, claim, acquire, acquire],
-  command('release', { spelling, owner, isKept: fc.boolean() }, async (model, fleet, given) => {
-    const { place, spelling, owner, isKept } = given;
-    const options = { owner, holdMs: isKept ? LEASE_MS : 0 };
+  command('release', { spelling, owner, isReserved: fc.boolean() }, async (model, fleet, given) => {
+    const { place, spelling, owner, isReserved } = given;
+    const options = { owner, holdMs: isReserved ? LEASE_MS : 0 };
     const outcome = await fleet.outcomeOf(fleet.at(place).names.release(spelling, options));
-    expect(outcome).toBe(model.release(spelling, owner, { isKept }));
+    expect(outcome).toBe(model.release(spelling, owner, { isReserved }));
   }),
   command('resolve', { spelling }, async (model, fleet, { place, spelling }) => {
     const resolving = fleet.at(place).names.resolve(spelling).then(describeEntry);

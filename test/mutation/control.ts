@@ -114,11 +114,12 @@ function brokenConditionsOf(outcome: Conditions): string[] {
   if (entries.length === 0) {
     expect.fail('A scenario must return a boolean, or at least one named condition.');
   }
-  for (const [name, isKept] of entries) {
+  for (const [name, isUpheld] of entries) {
     // A promise that nobody has awaited would count as kept, and a missing value as broken.
-    if (typeof isKept !== 'boolean') expect.fail(`The condition ${name} is no boolean: ${isKept}.`);
+    if (typeof isUpheld !== 'boolean')
+      expect.fail(`The condition ${name} is no boolean: ${isUpheld}.`);
   }
-  return entries.filter(([, isKept]) => !isKept).map(([name]) => name);
+  return entries.filter(([, isUpheld]) => !isUpheld).map(([name]) => name);
 }
 
 /**

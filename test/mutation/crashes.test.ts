@@ -52,8 +52,8 @@ describe('a crash of planted code', () => {
 
   it('is no finding as the error of a call on the stage', async () => {
     const call = new Call(Promise.reject(new ReferenceError()));
-    const isKept = Promise.resolve().then(() => call.error === undefined);
-    await expect(expectBroken(BUG, isKept)).rejects.toThrow(REFUSAL);
+    const isUpheld = Promise.resolve().then(() => call.error === undefined);
+    await expect(expectBroken(BUG, isUpheld)).rejects.toThrow(REFUSAL);
   });
 
   it('differs from an error that is thrown on purpose', async () => {

@@ -62,9 +62,9 @@ export class World {
     return { kills: this.#kills, repeats: this.#repeats, lateRequests };
   }
 
-  /** Notes the violation unless `isKept`. */
-  check(isKept: boolean, violation: string): void {
-    if (!isKept) this.violations.add(violation);
+  /** Notes the violation unless `isUpheld`. */
+  check(isUpheld: boolean, violation: string): void {
+    if (!isUpheld) this.violations.add(violation);
   }
 
   sleep(durationMs: number): Promise<void> {

@@ -8,11 +8,11 @@ let collect: (() => void) | undefined;
 export async function collectGarbage(): Promise<void> {
   // A `WeakRef` keeps its target until the end of the turn in which it was used.
   await yieldToEventLoop();
-  collectInThisTurn();
+  collectNow();
 }
 
 /** For a test that must measure at an exact moment. */
-export function collectInThisTurn(): void {
+export function collectNow(): void {
   if (collect === undefined) {
     setFlagsFromString('--expose-gc');
     collect = runInNewContext('gc') as () => void;

@@ -5,7 +5,7 @@ import { sequence, transactions } from '../../../test/simulation/simulator/relea
 import { sum } from '../../common/statistics.ts';
 import { addressOf, countOf, numberOf } from '../by-hand.ts';
 import type { Measured } from '../section.ts';
-import { type Answer, type Load, REFUSED, Traffic } from '../traffic.ts';
+import { type Load, REFUSED, type Sample, Traffic } from '../traffic.ts';
 import { DATA, type Host, type LoadWorld, TABLES } from '../world.ts';
 import type { Pattern } from './patterns.ts';
 import { Declined, HOT, NEXT, PAYERS, SHARDS, type Shop, type Way } from './shop.ts';
@@ -95,7 +95,7 @@ function shopOf(world: LoadWorld, host: Host, { declined = 0 }: Rush): Shop {
 }
 
 /** True for a failed request of which something may be committed. */
-function isInDoubt({ outcome, error }: Answer, records: number): boolean {
+function isInDoubt({ outcome, error }: Sample, records: number): boolean {
   if (outcome !== 'failed') return false;
   return (
     records > 1 || error instanceof InvocationError || isHoldfastError(error, 'outcome-unknown')

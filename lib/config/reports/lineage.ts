@@ -5,14 +5,14 @@ import type { Head, Version } from '../rows.ts';
 
 interface LineageOptions {
   /** True for a later version that builds on this one whatever it descends from. */
-  readonly isKeptIn?: (later: number) => boolean;
+  readonly isContainedIn?: (later: number) => boolean;
 }
 
 /** Tells what has become of a version: which later ones build on it, and which have undone it. */
 export class Lineage {
   readonly #chain: Chain;
   readonly #number: number;
-  readonly #isKeptIn: LineageOptions['isKeptIn'];
+  readonly #isContainedIn: LineageOptions['isContainedIn'];
   /** Versions that a deletion or a rollback has cut off from this one. */
   readonly #undoing = new Set<number>();
   /** Outcomes of the rollouts of this version and later ones, except for the newest. */
@@ -20,10 +20,10 @@ export class Lineage {
   #own: { readonly isDeletion: boolean; readonly repeats: number | undefined } | undefined;
   #readUpTo: number;
 
-  constructor(chain: Chain, number: number, { isKeptIn }: LineageOptions = {}) {
+  constructor(chain: Chain, number: number, { isContainedIn }: LineageOptions = {}) {
     this.#chain = chain;
     this.#number = number;
-    this.#isKeptIn = isKeptIn;
+    this.#isContainedIn = isContainedIn;
     this.#readUpTo = number;
     if (number === 0) this.#own = { isDeletion: true, repeats: undefined };
   }
@@ -64,7 +64,7 @@ export class Lineage {
   #buildsOn(version: Version, head: Head): boolean {
     const { document, repeats } = version;
     if (document === undefined) return this.#own?.isDeletion === true;
-    if (this.#isKeptIn?.(version.version)) return true;
+    if (this.#isContainedIn?.(version.version)) return true;
     if (repeats !== undefined) return repeats === this.#own?.repeats || this.#descends(repeats);
     return this.#descends(predecessorOf(version, head).version);
   }

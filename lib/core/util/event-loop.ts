@@ -1,8 +1,8 @@
 import { realTimers } from './real-timers.ts';
 
 /**
- * Waits for one turn of the event loop, so that all pending microtasks and everything they queue
- * have run. Counting microtasks instead would break with every added `await`.
+ * Waits for one iteration of the event loop, so that all pending microtasks and everything they
+ * queue have run. Counting microtasks instead would break with every added `await`.
  */
 export function yieldToEventLoop(): Promise<void> {
   return new Promise((resolve) => {
@@ -11,8 +11,8 @@ export function yieldToEventLoop(): Promise<void> {
 }
 
 /**
- * Waits until all pending microtasks and everything they queue have run, within the same turn of the
- * event loop: Node runs a tick after the last microtask.
+ * Waits until all pending microtasks and everything they queue have run, within the same iteration
+ * of the event loop: Node runs a tick after the last microtask.
  */
 export function afterMicrotasks(): Promise<void> {
   return new Promise((resolve) => {
@@ -21,16 +21,16 @@ export function afterMicrotasks(): Promise<void> {
   });
 }
 
-/** Every 256th tick is a full turn, or I/O and timers would never run. */
-const TICKS_PER_TURN = 256;
+/** Every 256th tick is a full iteration, or I/O and timers would never run. */
+const TICKS_PER_ITERATION = 256;
 
 let ticks = 0;
 
 /**
  * A faster {@link yieldToEventLoop} for code that awaits only promises, and no I/O or platform timers.
- * A full turn also polls the operating system, which takes a third of a simulation's time.
+ * A full iteration also polls the operating system, which takes a third of a simulation's time.
  */
 export function nextTick(): Promise<void> {
-  ticks = (ticks + 1) % TICKS_PER_TURN;
+  ticks = (ticks + 1) % TICKS_PER_ITERATION;
   return ticks === 0 ? yieldToEventLoop() : afterMicrotasks();
 }

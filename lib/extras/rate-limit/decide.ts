@@ -26,7 +26,7 @@ export interface Progress {
   /** Lets the call recognize its own write in the row. */
   readonly id: string;
   readonly arrivalMs: number;
-  /** When the call got its turn among the calls of this process. */
+  /** When the call left the queue of the calls of this process. */
   readonly startMs: number;
   /** When the call sent its last request. */
   readonly askedMs: number;

@@ -40,8 +40,8 @@ export class KeptDemand {
     const nowMs = this.#clock.monotonicMs();
     const needed = this.#round(need);
     const keepMs = KEEP_MS_PER_ENTRY * (peers.length + 1 - ENTRIES_PER_UNIT);
-    const isKept = needed < this.#demand && nowMs - this.#neededMs < keepMs;
-    if (isKept && !this.#isTight(peers)) return this.#demand;
+    const isPeakRecent = needed < this.#demand && nowMs - this.#neededMs < keepMs;
+    if (isPeakRecent && !this.#isTight(peers)) return this.#demand;
     this.#demand = needed;
     this.#neededMs = nowMs;
     return needed;

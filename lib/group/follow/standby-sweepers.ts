@@ -3,15 +3,15 @@ import type { GroupStore } from '../store.ts';
 
 /** So many that one is likely to outlive the sweeper. */
 const STANDBYS = 4;
-const TURN_MS = 120_000;
+const SHIFT_MS = 120_000;
 
 /**
  * Picks the few followers that check whether the sweeper is alive. Hinted and shared polls are too
  * old to show that in time, and checks by all followers would cost much of what those polls save.
  *
- * A cache row lists when the turn of each standby ends, by the table's clock. A follower stands down
- * only if it sees enough others there, so a missing or damaged row costs reads and delays nothing.
- * If all standbys die together with the sweeper, the next poll shows it.
+ * A cache row lists when the shift of each standby ends, by the table's clock. A follower stands
+ * down only if it sees enough others there, so a missing or damaged row costs reads and delays
+ * nothing. If all standbys die together with the sweeper, the next poll shows it.
  */
 export class StandbySweepers {
   readonly #store: GroupStore;
@@ -33,16 +33,16 @@ export class StandbySweepers {
     const reply = await this.#row.read(false);
     const now = time.known();
     const stored = 'failure' in reply ? undefined : (reply.row?.content ?? []);
-    const turns = (stored ?? []).filter(
-      (end) => now !== undefined && end > now.latest && end <= now.latest + TURN_MS,
+    const shifts = (stored ?? []).filter(
+      (end) => now !== undefined && end > now.latest && end <= now.latest + SHIFT_MS,
     );
-    this.#isStandby = turns.length < STANDBYS;
+    this.#isStandby = shifts.length < STANDBYS;
     // The others come back at random times, so that one of them soon finds a vacancy.
-    const waitMs = this.#isStandby ? TURN_MS : TURN_MS * (0.5 + random.fraction());
+    const waitMs = this.#isStandby ? SHIFT_MS : SHIFT_MS * (0.5 + random.fraction());
     this.#reviewMs = clock.monotonicMs() + waitMs;
-    // If two write at once, one turn is not listed, and there is a standby too many.
+    // If two write at once, one shift is not listed, and there is a standby too many.
     if (this.#isStandby && stored !== undefined && now !== undefined) {
-      void this.#row.write([...turns, Math.floor(now.earliest) + TURN_MS]);
+      void this.#row.write([...shifts, Math.floor(now.earliest) + SHIFT_MS]);
     }
     return this.#isStandby;
   }

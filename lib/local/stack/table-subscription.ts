@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from '../../core/util/errors.ts';
-import { Queue } from '../../core/util/queue.ts';
+import { SerialExecutor } from '../../core/util/serial-executor.ts';
 import type { ChangeFeed } from '../stream-bridge/change-feed.ts';
 import { type EventPattern, isPattern, matchesPattern } from '../stream-bridge/event-pattern.ts';
 import { outcomeOf } from '../stream-bridge/outcome.ts';
@@ -32,7 +32,7 @@ export function subscribeToFeed(
   filters: readonly EventPattern[] = [],
 ): LocalSubscription {
   checkFilters(filters);
-  const queue = new Queue();
+  const queue = new SerialExecutor();
   const unsubscribe = feed.listen((record) => {
     const title = `${record.eventName} ${JSON.stringify(record.dynamodb.Keys)} of ${feed.arn}`;
     bus.deliver(queue, title, async () => {

@@ -74,7 +74,8 @@ export function cancelMove(row: ItemAddress, from: Holder): UpdateStatement {
  *
  * - `#from`: a late copy must not bring back an export that has been released.
  * - no `isEnding`, no `isReleased`: neither an operator's end nor a release must be undone.
- * - `changedAt`: if the export has expired, the waiters' turn begins now, and not back then.
+ * - `changedAt`: if the export has expired, the waiters' time to take begins now, and not back
+ * then.
  */
 const RESTORE = updateText(
   'SET #to = :entry, revision = revision + :one, changedAt = :now, event = :event REMOVE #from',

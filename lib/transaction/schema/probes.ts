@@ -51,7 +51,7 @@ export async function findDerived(
   // All places at once, because a list or a record can have thousands.
   const result = await validate(schema, itemWith(item, added, oddFor));
   if (!result.issues) {
-    const changed = added.filter((each) => !isKept(each, valueAt(result.value, each.path)));
+    const changed = added.filter((each) => !isOddValue(each, valueAt(result.value, each.path)));
     const areGone = changed.every(({ path }) => valueAt(result.value, path) === undefined);
     if (changed.length === 0 || !areGone) return changed;
     // A union also falls back for the odd entry of a record, and then reports no issue.
@@ -174,7 +174,7 @@ function oddFor({ output }: Added): unknown {
 }
 
 /** A schema may also coerce the odd value to a string, and change its case. */
-function isKept(place: Added, value: unknown): boolean {
+function isOddValue(place: Added, value: unknown): boolean {
   const odd = oddFor(place);
   if (typeof value !== 'string') return Object.is(value, odd);
   return value.toLowerCase() === `${odd}`.toLowerCase();

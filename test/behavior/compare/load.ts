@@ -24,7 +24,10 @@ export interface Load {
   readonly againMs: number | undefined;
   /** Share of the events that are delivered twice anyway. */
   readonly duplicates: number | undefined;
-  /** Size of each process's pool. Without a pool, the library counts no turns of the event loop. */
+  /**
+   * Size of each process's pool. Without a pool, the library counts no iterations of the event
+   * loop.
+   */
   readonly sockets?: number;
   /** Longest step of the synchronous work that keeps blocking a service's event loop. */
   readonly blockMs?: number;

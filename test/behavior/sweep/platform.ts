@@ -20,7 +20,7 @@ export function invokerOf({ stage, process }: Trial, platform: Platform): Invoke
     try {
       return await process.holdfast.handler(step)(undefined, { getRemainingTimeInMillis });
     } finally {
-      // AWS's runtime client responds a turn of the event loop later.
+      // AWS's runtime client responds an iteration of the event loop later.
       await sleep(stage.clock, 0);
       process.clock.pause();
     }

@@ -106,7 +106,10 @@ describe("an operator's pause", async () => {
   });
 });
 
-/** From version 3.3 on, the SDK suspends an execution that has been idle for one turn of the event loop. */
+/**
+ * From version 3.3 on, the SDK suspends an execution that has been idle for one iteration of the
+ * event loop.
+ */
 function createEagerSdk() {
   const suspension = Promise.withResolvers<'suspended'>();
   let operations = 0;

@@ -92,7 +92,7 @@ test('a consumer follows events without a sequence, also if later ones have one'
       ? entry
       : { ...entry, Detail: JSON.stringify(detail) };
   };
-  const isKept = await isTrueForAllSeeds(await loadLibrary(), async (scene) => {
+  const isUpheld = await isTrueForAllSeeds(await loadLibrary(), async (scene) => {
     await runSwept(scene, [churn(scene, 'a'), contend(scene), contend(scene)]);
     const sent = await scene.fanOut();
     return [sent.length, sent.length / 2].every((old) => {
@@ -100,7 +100,7 @@ test('a consumer follows events without a sequence, also if later ones have one'
       return isFollowed(scene.table, consume(scene.scramble(entries)));
     });
   });
-  expect(isKept).toBe(true);
+  expect(isUpheld).toBe(true);
 });
 
 guarantee(

@@ -19,7 +19,7 @@ describe('a key with keepMs, in a process of the latest release', () => {
   test.each([
     ['is honored', undefined, true],
     ['is forgotten without the protection', 'key-lasts-a-day', false],
-  ] as const)('%s', async (_, bug, isKept) => {
+  ] as const)('%s', async (_, bug, isRemembered) => {
     const today = await loadLibrary(bug);
     const stage = new Stage(today, tables);
     const bank = today.transactions(stage.process('new').holdfast, { tables });
@@ -29,9 +29,9 @@ describe('a key with keepMs, in a process of the latest release', () => {
       await stage.advance(15 * DAY_MS);
       const { holdfast } = stage.process(label, { library: earlier });
       const old = earlier.transactions(holdfast, { tables });
-      expect((await stage.run(old.outcome(key))) !== undefined).toBe(isKept);
+      expect((await stage.run(old.outcome(key))) !== undefined).toBe(isRemembered);
       const repeated = await stage.run(old.transact(credit, { key, keepMs: DAY_MS }));
-      expect(repeated).toMatchObject({ value: 'credited', isReplay: isKept });
+      expect(repeated).toMatchObject({ value: 'credited', isReplay: isRemembered });
     }
   });
 });

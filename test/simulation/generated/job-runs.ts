@@ -35,8 +35,8 @@ export class JobRuns {
     // A process that may have lost its hold can start late: no lock can prevent that.
     const isStale = nowMs >= span.renewedUntilMs;
     for (const earlier of this.#runs) {
-      const isKept = nowMs < earlier.span.endedAtMs + keepMs - KEEP_ACCURACY_MS;
-      if (earlier.job !== job || !earlier.isFinal || !isKept) continue;
+      const isUnexpired = nowMs < earlier.span.endedAtMs + keepMs - KEEP_ACCURACY_MS;
+      if (earlier.job !== job || !earlier.isFinal || !isUnexpired) continue;
       if (!earlier.isRecorded && (isStale || !earlier.span.hasEndedInPeace)) continue;
       const [first, second] = [earlier.span, span].map(({ instance }) => instance.host.label);
       this.#verdict.fail('repetition', `${second} starts ${job}, which ${first} has finished`);

@@ -67,7 +67,7 @@ const ENDING_MS = 600_000;
 export async function runSeed(options: RunOptions): Promise<RunReport> {
   const random = new SeededRandom(options.seed);
   const clock = new VirtualClock({ settles: 'microtasks' });
-  await alignTurns(clock);
+  await alignIterations(clock);
   const drawn = drawFaultProfile(random.fork('weather'));
   const workload = options.workload(random.fork('workload'));
   const usual = workload.adjustFaultProfile?.(drawn) ?? drawn;
@@ -114,11 +114,11 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
 }
 
 /**
- * Settles until the clock has taken a full turn of the event loop. All clocks of a process share the
- * count between such turns, and a turn lets a transaction commit before its timer. Without this, a
- * run would depend on the runs before it, and its seed would not replay it.
+ * Settles until the clock has taken a full iteration of the event loop. All clocks of a process
+ * share the count between such turns, and a turn lets a transaction commit before its timer.
+ * Without this, a run would depend on the runs before it, and its seed would not replay it.
  */
-async function alignTurns(clock: VirtualClock): Promise<void> {
+async function alignIterations(clock: VirtualClock): Promise<void> {
   let hasTurned = false;
   void yieldToEventLoop().then(() => {
     hasTurned = true;

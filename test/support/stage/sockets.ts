@@ -4,7 +4,8 @@ import { intercept } from '../../../lib/testing/intercept.ts';
 
 /**
  * Puts a pool of sockets before an engine. As with Node's agent, further requests wait in order of
- * arrival. The library sees the pool, and so queues its calls and counts turns of the event loop.
+ * arrival. The library sees the pool, and so queues its calls and counts iterations of the event
+ * loop.
  */
 export function withSockets(engine: Engine, sockets: number): Engine & { socketPool: SocketPool } {
   const waiting: (() => void)[] = [];

@@ -62,7 +62,7 @@ describe('a holder that never renews its hold', () => {
     const findId = async () => (await run(it.explain())).holders[0]?.id;
     const id = (await findId()) as string;
     const end = (options = {}) => run(it.end(id, options).then(() => 'ended', String));
-    return { table, end, isKept: async () => (await findId()) === id };
+    return { table, end, isStillHeld: async () => (await findId()) === id };
   }
 
   for (const [kind, open] of Object.entries(KINDS)) {
@@ -70,11 +70,11 @@ describe('a holder that never renews its hold', () => {
       `keeps its ${kind} until an end is immediate`,
       { without: { 'plain-end-of-a-holder-beyond-notice': 'survivesPlainEnd' } },
       async (library) => {
-        const { end, isKept } = await begin(library, open);
+        const { end, isStillHeld } = await begin(library, open);
         const namesOption = /immediate: true.*--immediate/.test(await end());
-        const survivesPlainEnd = await isKept();
+        const survivesPlainEnd = await isStillHeld();
         await end({ immediate: true });
-        return { namesOption, survivesPlainEnd, isFreed: !(await isKept()) };
+        return { namesOption, survivesPlainEnd, isFreed: !(await isStillHeld()) };
       },
     );
   }

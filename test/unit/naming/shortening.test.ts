@@ -26,7 +26,7 @@ function setUp(library?: Library) {
     'tx.claim': async (terms: Terms) =>
       (await stage.run(shop.transact((tx) => step(tx, terms)))).value,
     lock: (name: string) => stage.run(holdfast.lock(name).acquire()),
-    isKeptAfter: async (ms: number) => {
+    isLiveAfter: async (ms: number) => {
       await stage.advance(ms);
       return (await stage.run(endingOf(users.claim('Lark', { owner: 'eve' })))) === 'name-taken';
     },
@@ -38,11 +38,11 @@ describe.each(['claim', 'tx.claim'] as const)('%s', (call) => {
     'keeps a confirmed name and its data',
     { without: { 'name-shortened-anyway': 'keepsName', 'claim-erases-the-data': 'keepsData' } },
     async (library) => {
-      const { [call]: claim, isKeptAfter } = setUp(library);
+      const { [call]: claim, isLiveAfter } = setUp(library);
       for (const terms of [{ ...SHORT, meta: 'profile' }, {}]) await claim(terms);
       const { expiresAt, meta } = await claim(SHORT);
       return {
-        keepsName: await isKeptAfter(30_000),
+        keepsName: await isLiveAfter(30_000),
         hasNoExpiry: expiresAt === undefined,
         keepsData: meta === 'profile',
       };
@@ -53,28 +53,28 @@ describe.each(['claim', 'tx.claim'] as const)('%s', (call) => {
     [LONG, SHORT],
     [SHORT, LONG],
   ])('keeps the longer of %o and %o, and the new meta', async (first, next) => {
-    const { [call]: claim, isKeptAfter, stage, users } = setUp();
+    const { [call]: claim, isLiveAfter, stage, users } = setUp();
     await claim({ ...first, meta: 1 });
     const entry = await claim({ ...next, meta: 2 });
     expect(await stage.run(users.resolve('Lark'))).toEqual({ ...entry, meta: 2 });
-    expect([await isKeptAfter(30_000), await isKeptAfter(40_000)]).toEqual([true, false]);
+    expect([await isLiveAfter(30_000), await isLiveAfter(40_000)]).toEqual([true, false]);
   });
 
   test('keeps the holdMs of a release', async () => {
-    const { [call]: claim, isKeptAfter, stage, users } = setUp();
+    const { [call]: claim, isLiveAfter, stage, users } = setUp();
     await claim({});
     await stage.run(users.release('Lark', { owner, holdMs: 60_000 }));
     expect(await claim(SHORT)).toMatchObject({ name: 'Lark', owner });
-    expect([await isKeptAfter(30_000), await isKeptAfter(40_000)]).toEqual([true, false]);
+    expect([await isLiveAfter(30_000), await isLiveAfter(40_000)]).toEqual([true, false]);
   });
 
   test("doesn't inherit the lease of a right that has ended with its hold", async () => {
-    const { [call]: claim, isKeptAfter, lock, stage } = setUp();
+    const { [call]: claim, isLiveAfter, lock, stage } = setUp();
     const under = await lock('it');
     await claim({ ...LONG, under });
     await stage.run(under.release());
     await claim(SHORT);
-    expect([await isKeptAfter(5_000), await isKeptAfter(25_000)]).toEqual([true, false]);
+    expect([await isLiveAfter(5_000), await isLiveAfter(25_000)]).toEqual([true, false]);
   });
 
   test.each(['false', 0, null])('refuses shorten: %j', async (shorten) => {
@@ -100,27 +100,27 @@ describe.each(['claim', 'tx.claim'] as const)('%s', (call) => {
   );
 
   test('keeps a permanent name out of a hold', async () => {
-    const { [call]: claim, isKeptAfter, lock, stage } = setUp();
+    const { [call]: claim, isLiveAfter, lock, stage } = setUp();
     const under = await lock('it');
     for (const terms of [{}, { under }]) await claim(terms);
     await stage.run(under.release());
-    expect(await isKeptAfter(30_000)).toBe(true);
+    expect(await isLiveAfter(30_000)).toBe(true);
   });
 
   test('replaces a lease by a hold, and a hold by another', async () => {
-    const { [call]: claim, isKeptAfter, lock, stage } = setUp();
+    const { [call]: claim, isLiveAfter, lock, stage } = setUp();
     const [first, second] = [await lock('first'), await lock('second')];
     for (const terms of [SHORT, { under: first }, { under: second }]) await claim(terms);
     await stage.run(first.release());
-    expect(await isKeptAfter(30_000)).toBe(true);
+    expect(await isLiveAfter(30_000)).toBe(true);
     await stage.run(second.release());
-    expect(await isKeptAfter(0)).toBe(false);
+    expect(await isLiveAfter(0)).toBe(false);
   });
 
   test.each([{}, LONG])('with shorten: true replaces the end of %o', async (first) => {
-    const { [call]: claim, isKeptAfter } = setUp();
+    const { [call]: claim, isLiveAfter } = setUp();
     for (const terms of [first, { ...SHORT, shorten: true }]) await claim(terms);
-    expect(await isKeptAfter(30_000)).toBe(false);
+    expect(await isLiveAfter(30_000)).toBe(false);
   });
 
   guarantee(
@@ -167,10 +167,10 @@ test('a reservation keeps a confirmation that comes between its read and its wri
 });
 
 test('an input of a group commit sees an earlier confirmation', async () => {
-  const { stage, shop, step, isKeptAfter } = setUp();
+  const { stage, shop, step, isLiveAfter } = setUp();
   const inputs = [SHORT, {}, SHORT].entries();
   await stage.run(
     shop.transactAllSettled(inputs, (tx, [, terms]) => step(tx, terms), { key: ([at]) => `${at}` }),
   );
-  expect(await isKeptAfter(30_000)).toBe(true);
+  expect(await isLiveAfter(30_000)).toBe(true);
 });

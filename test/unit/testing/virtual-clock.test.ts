@@ -156,12 +156,12 @@ describe('VirtualClock', () => {
 
   test('yields to the event loop during a long run of microtasks', async () => {
     const clock = new VirtualClock({ settles: 'microtasks' });
-    let isTurned = false;
+    let hasIterated = false;
     setImmediate(() => {
-      isTurned = true;
+      hasIterated = true;
     });
     for (let step = 0; step < 1_000; step += 1) clock.startTimer(step, () => {});
     await clock.advance(1_000);
-    expect(isTurned).toBe(true);
+    expect(hasIterated).toBe(true);
   });
 });

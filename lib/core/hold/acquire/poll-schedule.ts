@@ -31,7 +31,7 @@ const PART_OF_THE_WAY_OUTSIDE = 0.7;
 /** The first waiter of a crowd polls this often, or without pause if grants are very short. */
 const POLLS_PER_GRANT = 16;
 const OVERLAP_ROUND_TRIPS = 4;
-/** A ticket aims at this place, so that it is in the queue well before its turn. */
+/** A ticket aims at this place, so that it is in the queue well before the units are free. */
 const PLACE_OF_ENTRY = 6;
 /** One slow holder must not make the whole crowd oversleep. */
 const GROWTH_MAX = 3;
@@ -55,7 +55,7 @@ export class GrantRate {
 
   /**
    * Time from one grant to the next. The minimum of the last few, not their mean: a waiter that
-   * expects its turn too late delays the whole queue, and makes it look slower than it is.
+   * expects its grant too late delays the whole queue, and makes it look slower than it is.
    *
    * So after a slow start, all waiters would go on to sleep too long. That the others probably hold
    * it for as long as this process did shows how fast the queue could be.

@@ -4,7 +4,7 @@ import type { RetryingClient } from '../../../core/request/retrying-client.ts';
 import type { Runtime } from '../../../core/runtime/runtime.ts';
 import type { Attributes } from '../../../core/table/attribute.ts';
 import type { ItemAddress } from '../../../core/table/engine.ts';
-import { Queue } from '../../../core/util/queue.ts';
+import { SerialExecutor } from '../../../core/util/serial-executor.ts';
 import { type OutageLimit, recordClient } from '../records.ts';
 import { type FunctionRow, functionResource, parseFunctionRow } from './function-rows.ts';
 import { GAPS_PART, type GapRow, parseGapRow } from './gap-rows.ts';
@@ -54,7 +54,7 @@ export class VersionedRow<Row extends { readonly revision: number }> {
   readonly #address: ItemAddress;
   readonly #parse: Parser<Row>;
   readonly #missing: Row;
-  readonly #queue = new Queue();
+  readonly #queue = new SerialExecutor();
   #readAt: ReadStamp | undefined;
 
   constructor(

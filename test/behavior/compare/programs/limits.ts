@@ -8,13 +8,13 @@ import type { World } from '../world.ts';
 /** Processes know the table's time only this well, so a refill may seem to come early. */
 const CLOCK_ERROR_MS = 2_000;
 
-interface Answer {
+interface LimitResult {
   readonly allowed: boolean;
   readonly isRefunded?: boolean;
 }
 
 function limiting(
-  ask: (limit: RateLimit, key: string, options: WaitOptions, world: World) => Promise<Answer>,
+  ask: (limit: RateLimit, key: string, options: WaitOptions, world: World) => Promise<LimitResult>,
 ): Program {
   return program({
     crowd: { share: 0.12, callsMax: 1_000, gapMinMs: 0.3 },

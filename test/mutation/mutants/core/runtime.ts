@@ -18,8 +18,8 @@ export const RUNTIME_MUTANTS = [
   {
     name: 'retries-all-at-once',
     realBug: 'the callers of one process keep running into each other',
-    file: 'lib/core/runtime/retry-turns.ts',
-    find: 'all.set(row, turns);',
+    file: 'lib/core/runtime/serial-retries.ts',
+    find: 'all.set(row, retries);',
     replace: '',
   },
   {
@@ -30,9 +30,9 @@ export const RUNTIME_MUTANTS = [
     replace: "Symbol('holdfast.runtime')",
   },
   {
-    name: 'each-turn-sits-out-the-outage',
+    name: 'each-caller-sits-out-the-outage',
     realBug: 'in an outage, the last of 30 callers gets its error after three minutes',
-    file: 'lib/core/runtime/call-turns.ts',
+    file: 'lib/core/runtime/call-queue.ts',
     find: 'if (failure?.retryable) this.#outage',
     replace: 'if (false) this.#outage',
   },

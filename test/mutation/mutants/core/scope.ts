@@ -208,8 +208,8 @@ export const SCOPE_MUTANTS = [
     name: 'outage-taken-for-a-holder',
     realBug: 'a worker drops its message in an outage',
     file: 'lib/core/scope/timeout-error.ts',
-    find: "const answer = spec.answer?.() ?? 'own';",
-    replace: "const answer = 'own' as string;",
+    find: "const contention = spec.contention?.() ?? 'own';",
+    replace: "const contention = 'own' as string;",
   },
   {
     name: 'late-call-gets-a-socket',

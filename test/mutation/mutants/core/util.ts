@@ -103,7 +103,7 @@ export const UTIL_MUTANTS = [
   {
     name: 'timeout-ignores-a-blocked-loop',
     realBug: 'a holder that works in synchronous steps loses its lock on a healthy table',
-    file: 'lib/core/util/loop-turns.ts',
+    file: 'lib/core/util/loop-iterations.ts',
     find: 'if (waitsAt(this.#look()))',
     replace: 'if (false)',
   },

@@ -139,7 +139,7 @@ export const JOBS_MUTANTS = [
     realBug: 'an invocation waits for a call that ends with another invocation',
     file: 'lib/extras/jobs/once/once-call.ts',
     find: 'if (this.#applies(newest)) return newest;',
-    replace: 'return ((this.#shared as { call?: unknown }).call ??= this.#runOrWait(endTurn));',
+    replace: 'return ((this.#shared as { call?: unknown }).call ??= this.#runOrWait(leaveQueue));',
   },
   {
     name: 'once-starts-for-nobody',

@@ -75,7 +75,7 @@ export const SHARING_MUTANTS = [
     name: 'quota-kept-by-the-first',
     realBug: 'a turn never ends, so the other processes never get a unit',
     file: 'lib/extras/sharing/quota-seat.ts',
-    find: 'runtime.client.clock.monotonicMs() + TURN_MS',
+    find: 'runtime.client.clock.monotonicMs() + SLICE_MS',
     replace: 'Number.POSITIVE_INFINITY',
   },
   {
@@ -173,7 +173,7 @@ export const SHARING_MUTANTS = [
     name: 'quota-turn-prolonged-by-each-call',
     realBug: 'while several limits are in use, one process keeps its turn for minutes',
     file: 'lib/extras/sharing/quota-seat.ts',
-    find: 'load.callers.first === this.#turn.caller',
+    find: 'load.callers.first === this.#slice.caller',
     replace: 'load.inUse === 0',
   },
   {

@@ -124,7 +124,7 @@ export const TRANSACTION_SCHEMA_MUTANTS = [
     name: 'schema-accepts-derived-values',
     realBug: 'what a transform derives is stored as a default',
     file: 'lib/transaction/schema/probes.ts',
-    find: 'added.filter((each) => !isKept(each, valueAt(result.value, each.path)))',
+    find: 'added.filter((each) => !isOddValue(each, valueAt(result.value, each.path)))',
     replace: 'added.slice(0, 0)',
   },
   {

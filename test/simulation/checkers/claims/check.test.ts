@@ -2,9 +2,9 @@ import { describe, expect, test } from 'vitest';
 import { anomalyOf } from '../verdict.ts';
 import { checkClaims } from './check.ts';
 import {
-  type Answer,
   type Call,
   type ClaimHistory,
+  type ClaimResult,
   NO_ROW,
   type Request,
   type Step,
@@ -37,15 +37,19 @@ const extend = (token?: number): Request => ({
 });
 const release = (token?: number): Request => ({ kind: 'release', owner: 'a', token });
 const guard = (token?: number): Request => ({ kind: 'guard', owner: 'a', token });
-const claimed = (claim: StoredClaim, isNew = true): Answer => ({ kind: 'claimed', claim, isNew });
-const holders = (...holders: StoredClaim[]): Answer => ({ kind: 'holders', holders });
+const claimed = (claim: StoredClaim, isNew = true): ClaimResult => ({
+  kind: 'claimed',
+  claim,
+  isNew,
+});
+const holders = (...holders: StoredClaim[]): ClaimResult => ({ kind: 'holders', holders });
 
 /** A call that begins after the version `first`, and ends after the version `last`. */
 function call(
   request: Call['request'],
   first: number,
   last: number,
-  answer?: Answer,
+  answer?: ClaimResult,
   more = {},
 ): Call {
   const times = { calledMs: first * SECOND_MS + 1, endedMs: last * SECOND_MS + 2 };
@@ -62,7 +66,7 @@ function history(rows: readonly StoredClaim[][], calls: readonly Call[], more = 
 }
 
 /** A commit finds the claim `before`, and writes the row `after` if there is one. */
-function commit(before: StoredClaim, steps: [Request, Answer][], after?: StoredClaim[]) {
+function commit(before: StoredClaim, steps: [Request, ClaimResult][], after?: StoredClaim[]) {
   const taken = steps.map(([request, answer]): Step => ({ request, answer, calledMs: 1_001 }));
   const commits = [{ atMs: 2_000, before: 1, after: after ? 2 : 1, steps: taken }];
   return history(after ? [[before], after] : [[before]], [], { commits });

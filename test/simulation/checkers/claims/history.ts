@@ -25,7 +25,7 @@ export type Request =
   | ({ readonly kind: 'extend'; readonly leaseMs: number } & Reference)
   | ({ readonly kind: 'release' | 'guard' } & Reference);
 
-export type Answer =
+export type ClaimResult =
   /** Of a take or an extension. */
   | { readonly kind: 'claimed'; readonly claim: Claim; readonly isNew: boolean }
   /** Of a refused take, or of `explain()`. */
@@ -39,7 +39,7 @@ export type Answer =
 export interface Call {
   readonly request: Request | { readonly kind: 'explain' };
   /** Missing if the call threw, was killed, or is still running. */
-  readonly answer?: Answer | undefined;
+  readonly answer?: ClaimResult | undefined;
   readonly calledMs: number;
   readonly endedMs: number;
   /** Positions of the row's versions at the call's start, and at its end. */
@@ -52,7 +52,7 @@ export interface Call {
 
 export interface Step {
   readonly request: Request;
-  readonly answer: Answer;
+  readonly answer: ClaimResult;
   readonly calledMs: number;
 }
 

@@ -12,7 +12,7 @@ import { Endings, NAMESPACE } from './session.ts';
 
 const CALLS_AFTER_FAULTS = 2;
 /** A turn lasts ten seconds, and passing it on takes a few polls. */
-const TURN_MS = 13_000;
+const SLICE_MS = 13_000;
 
 /**
  * Processes spend one quota. No window may exceed its limit, and once the faults are over every
@@ -120,10 +120,10 @@ export class QuotaWorkload implements Workload {
     const { perMs } = this.#options;
     // The leases of crashed processes, then a turn of every process for each call. The calls of a
     // crowd are small, so its turns overlap.
-    const turns = CALLS_AFTER_FAULTS * Math.min(10, this.clientNames.length);
+    const slices = CALLS_AFTER_FAULTS * Math.min(10, this.clientNames.length);
     // With several limits, a turn first waits for the turns in the other rows.
-    const turnMs = (this.#changesLimit ? 2 : 1) * (TURN_MS + perMs);
-    const boundMs = 20_000 + 2 * perMs + turns * turnMs;
+    const sliceMs = (this.#changesLimit ? 2 : 1) * (SLICE_MS + perMs);
+    const boundMs = 20_000 + 2 * perMs + slices * sliceMs;
     if (waiting.length === 0) this.#progress ??= passed(world.clients.length);
     else if (nowMs - this.#endingMs > boundMs) {
       const who = waiting.map(({ name }) => name).join(', ');

@@ -50,7 +50,7 @@ describe('the next step', () => {
     ['takes if enough is free', row({ free: 1 }), 'take'],
     ['joins behind a holder', row({ holders: [ALIVE] }), 'join'],
     ['joins behind a waiter that could take now', joined, 'join'],
-    ['takes from its place', row({ free: 1, queue: [waiter('me')] }), 'take-turn'],
+    ['takes from its place', row({ free: 1, queue: [waiter('me')] }), 'take-from-queue'],
     ['waits in its place', row({ holders: [ALIVE], queue: [waiter('me')] }), 'wait'],
     ['clears a dead holder', row({ holders: [DEAD] }), 'clear'],
     [

@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest';
-import { LoopTurns, type TurnsNeeded } from '../../../../lib/core/util/loop-turns.ts';
+import {
+  type IterationsNeeded,
+  LoopIterations,
+} from '../../../../lib/core/util/loop-iterations.ts';
 import { ClientClock, VirtualClock } from '../../../../lib/testing/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import { type Library, loadLibrary } from '../../../mutation/load.ts';
@@ -29,7 +32,9 @@ async function start(library?: Library, options: ProcessOptions = {}) {
   return { stage, process, holdfast: process.holdfast, work, timed };
 }
 
-test.each<[string, number, number, Partial<TurnsNeeded> & { steps?: number; isUnsent?: true }]>([
+test.each<
+  [string, number, number, Partial<IterationsNeeded> & { steps?: number; isUnsent?: true }]
+>([
   ['a request', 0, 1_000, {}],
   ['a setup', 0, 1_000, { work: 'setup' }],
   ['an unsent request', 0, 1_000, { isUnsent: true }],
@@ -45,8 +50,13 @@ test.each<[string, number, number, Partial<TurnsNeeded> & { steps?: number; isUn
 ])('the second of %s, with steps of %i ms, ends after %i ms', async (_, stepMs, endMs, given) => {
   const time = new VirtualClock();
   const clock = new ClientClock(time);
-  const turns = new LoopTurns(clock, () => given.isUnsent === true);
-  const count = turns.count({ work: 'request', timeoutMs: 1_000, withinMs: Infinity, ...given });
+  const iterations = new LoopIterations(clock, () => given.isUnsent === true);
+  const count = iterations.count({
+    work: 'request',
+    timeoutMs: 1_000,
+    withinMs: Infinity,
+    ...given,
+  });
   const ends: number[] = [];
   clock.startTimer(1_000, () => count.after(() => ends.push(time.monotonicMs())));
   block(time, clock, stepMs, given.steps);

@@ -18,7 +18,7 @@ test('misses that have hardly waited raise the reserve hardly beyond their time 
 test('about thirty turns undo a miss, and never make the reserve negative', () => {
   const reserve = afterMisses(1, { waitedMs: 5_000, leftMs: 100 });
   let turns = 0;
-  for (; reserve.ms > 0; turns += 1) reserve.noteTurn();
+  for (; reserve.ms > 0; turns += 1) reserve.noteAdmission();
   expect(turns).toBe(29);
   expect(reserve.ms).toBe(0);
 });

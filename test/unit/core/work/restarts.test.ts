@@ -146,7 +146,7 @@ function tell(title: string, story: string, work: Work, ...bugs: MutantName[]): 
 }
 
 /** Runs `step`, and then `work`. */
-function inTurn(step: Work, work: Work): Work {
+function inSequence(step: Work, work: Work): Work {
   return async (hold, server) => {
     await step(hold, server);
     return work(hold, server);
@@ -180,26 +180,26 @@ describe('onError gets', () => {
   tell(
     'an error after a loss',
     '[bad batch] 2 running',
-    inTurn(lose, fail),
+    inSequence(lose, fail),
     'any-error-excused-by-a-loss',
   );
   tell(
     'an error during close()',
     '[bad batch] 1 undefined',
-    inTurn(close, fail),
+    inSequence(close, fail),
     'any-error-excused-by-a-stop',
   );
   tell(
     'a timeout just before a stop',
     '[AbortError] 1 undefined',
-    inTurn(abortSoon, timeOut),
+    inSequence(abortSoon, timeOut),
     'error-judged-after-the-release',
   );
-  tell('an error after a resignation', '[bad batch] 2 running', inTurn(resign, fail));
+  tell('an error after a resignation', '[bad batch] 2 running', inSequence(resign, fail));
   tell(
     'a timeout after a resignation',
     '[AbortError] 2 running',
-    inTurn(resign, timeOut),
+    inSequence(resign, timeOut),
     'resignation-in-finally-ends-the-call',
   );
 });
@@ -210,32 +210,32 @@ describe("onError isn't told of", () => {
   tell(
     'the abort of a loss',
     '[] 2 running',
-    inTurn(lose, untilAborted),
+    inSequence(lose, untilAborted),
     'loss-reported-as-failure',
   );
   tell('a return after a loss', '[] 2 running', lose, 'return-after-loss-ends-restarts');
   tell(
     'the abort of the signal',
     '[] 1 undefined',
-    inTurn(abort, untilAborted),
+    inSequence(abort, untilAborted),
     'stop-reported-as-failure',
   );
-  tell('the abort of close()', '[] 1 undefined', inTurn(close, untilAborted));
+  tell('the abort of close()', '[] 1 undefined', inSequence(close, untilAborted));
   tell(
     'a return after a resignation',
     '[] 1 done',
-    inTurn(resign, () => 'done'),
+    inSequence(resign, () => 'done'),
   );
   tell(
     'the reason of a resignation',
     '[] 1 undefined',
-    inTurn(resign, throwReason),
+    inSequence(resign, throwReason),
     'resignation-restarts',
   );
   tell(
     'the abort of a resignation',
     '[] 1 undefined',
-    inTurn(resign, untilAborted),
+    inSequence(resign, untilAborted),
     'wrapped-resignation-restarts',
   );
 });
@@ -338,7 +338,7 @@ guarantee(
       (durationMs: number): Work =>
       (_, server) =>
         server.sleep(durationMs).then(fail);
-    const loseLate = inTurn((_, server) => server.sleep(31_000), lose);
+    const loseLate = inSequence((_, server) => server.sleep(31_000), lose);
     const server = serve();
     const works = [...failures, failAfter(29_000), failAfter(31_000), fail, fail, loseLate, fail];
     void server.start(works);
@@ -406,7 +406,8 @@ guarantee(
 
 describe('without onError', () => {
   const PLAIN = { onError: undefined };
-  const failAfter = (durationMs: number) => inTurn((_, server) => server.sleep(durationMs), fail);
+  const failAfter = (durationMs: number) =>
+    inSequence((_, server) => server.sleep(durationMs), fail);
 
   guarantee(
     'the callback starts again, with a warning each minute, until it has only failed for five minutes',
@@ -475,11 +476,11 @@ describe('without onError', () => {
       const invoked = serve('lambda');
       await invoked.invoke(30_000, [fail], PLAIN);
       return {
-        atClose: (await storyOf(serve(), inTurn(close, fail), PLAIN)) === thrown,
-        atAbort: (await storyOf(serve(), inTurn(abort, fail), PLAIN)) === thrown,
+        atClose: (await storyOf(serve(), inSequence(close, fail), PLAIN)) === thrown,
+        atAbort: (await storyOf(serve(), inSequence(abort, fail), PLAIN)) === thrown,
         withTimeout: (await storyOf(serve(), fail, timed)) === thrown,
         inLambda: invoked.story === thrown,
-        notAfterLoss: (await storyOf(serve(), inTurn(lose, fail), timed)) === '[] 2 running',
+        notAfterLoss: (await storyOf(serve(), inSequence(lose, fail), timed)) === '[] 2 running',
       };
     }),
   );

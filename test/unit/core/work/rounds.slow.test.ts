@@ -1,7 +1,7 @@
 import type { Holdfast } from '../../../../lib/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import type { Library } from '../../../mutation/load.ts';
-import { collectInThisTurn } from '../../../support/garbage.ts';
+import { collectNow } from '../../../support/garbage.ts';
 
 type Round = (library: Library, holdfast: Holdfast, work: (hold: object) => void) => unknown;
 
@@ -29,7 +29,7 @@ for (const [name, round] of Object.entries(ROUNDS)) {
       const holds: WeakRef<object>[] = [];
       const kept = Promise.withResolvers<number>();
       const count = () => {
-        collectInThisTurn();
+        collectNow();
         kept.resolve(holds.filter((hold) => hold.deref() !== undefined).length);
       };
       let last: unknown;

@@ -53,7 +53,7 @@ class Users {
 }
 
 /** True if no window exceeds the limit, wherever it begins. */
-function isKept({ uses }: Users, { limit, perMs }: QuotaOptions): boolean {
+function isUpheld({ uses }: Users, { limit, perMs }: QuotaOptions): boolean {
   return uses.every(({ atMs }, index) => {
     const before = uses[index - limit];
     return before === undefined || atMs - before.atMs >= perMs;
@@ -72,7 +72,7 @@ describe('a quota', () => {
       const users = new Users(options);
       for (const label of ['a', 'b', 'c']) users.start(label, 50);
       await users.stage.clock.advance(5_000 + 7 * perMs);
-      expect(isKept(users, options)).toBe(true);
+      expect(isUpheld(users, options)).toBe(true);
       expect(Math.min(...users.windows.slice(-5))).toBeGreaterThanOrEqual(0.9 * limit);
     },
   );
@@ -164,7 +164,7 @@ guarantee(
     users.start('b', 200);
     await users.stage.clock.advance(3 * MINUTE_MS);
     if (!users.uses.some(({ by }) => by === 'b')) throw new Error('b has not got the share');
-    return isKept(users, options);
+    return isUpheld(users, options);
   },
 );
 
@@ -180,7 +180,7 @@ guarantee(
     users.start('b', 200);
     await users.stage.clock.advance(2 * MINUTE_MS);
     if (!users.uses.some(({ by }) => by === 'b')) throw new Error('b has not got the share');
-    return isKept(users, options);
+    return isUpheld(users, options);
   },
 );
 
@@ -228,6 +228,6 @@ guarantee(
     users.start('b', 200);
     await clock.advance(3_000);
     if (!users.uses.some(({ by }) => by === 'b')) throw new Error('b has got nothing');
-    return isKept(users, options);
+    return isUpheld(users, options);
   },
 );

@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { aborted } from '../../../../lib/core/util/abort.ts';
 import type { Balancer } from '../../../../lib/group/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
-import { hang, inTurn, openRetryStage, refuse, succeed } from './retry-stage.ts';
+import { hang, inSequence, openRetryStage, refuse, succeed } from './retry-stage.ts';
 
 /** The ids of the members that get work now, such as `abc`. */
 function inUse(servers: Balancer): string {
@@ -58,7 +58,7 @@ test.each([new Error('last'), 'text', null, undefined])(
   "the last attempt's %s is thrown as it is",
   async (last) => {
     const { servers } = await openRetryStage();
-    const work = inTurn(refuse, refuse, () => Promise.reject(last));
+    const work = inSequence(refuse, refuse, () => Promise.reject(last));
     await expect(servers.withRetries(work)).rejects.toBe(last);
   },
 );
@@ -109,7 +109,7 @@ guarantee(
   async (library) => {
     const { call } = await openRetryStage({ library });
     const { result } = await call(
-      inTurn((_, signal) => aborted(signal).then(() => 'half'), succeed),
+      inSequence((_, signal) => aborted(signal).then(() => 'half'), succeed),
     );
     return result === 'done';
   },
@@ -166,7 +166,7 @@ guarantee(
     const { stage, client, call, wait } = await openRetryStage({ library });
     using startTimer = vi.spyOn(client.clock, 'startTimer');
     const { signals } = await call(
-      inTurn((member) => wait(90).then(() => refuse(member)), succeed),
+      inSequence((member) => wait(90).then(() => refuse(member)), succeed),
     );
     const [thrown, returned] = signals;
     await stage.advance(99);
@@ -258,7 +258,7 @@ test.each([
     const images = stage.group(lambda);
     await stage.run(images.view());
     const handler = lambda.holdfast.handler(() =>
-      images.balancer().withRetries(inTurn(hang, succeed)),
+      images.balancer().withRetries(inSequence(hang, succeed)),
     );
     const invocation = handler({}, { getRemainingTimeInMillis: () => leftMs });
     await expect(stage.run(invocation, mostMs + 1)).rejects.toMatchObject({ name: 'TimeoutError' });
@@ -267,10 +267,10 @@ test.each([
 
 test('close() neither ends, awaits, nor forbids a call with retries', async () => {
   const { stage, client, servers, call } = await openRetryStage();
-  const early = servers.withRetries(inTurn(hang, succeed), { attemptTimeoutMs: 2_000 });
+  const early = servers.withRetries(inSequence(hang, succeed), { attemptTimeoutMs: 2_000 });
   await stage.run(client.holdfast.close(), 1_000);
   expect(await stage.run(early)).toBe('done');
-  expect(await call(inTurn(refuse, succeed))).toMatchObject({ result: 'done' });
+  expect(await call(inSequence(refuse, succeed))).toMatchObject({ result: 'done' });
 });
 
 guarantee(
@@ -279,7 +279,7 @@ guarantee(
   async (library) => {
     const { stage, client, servers } = await openRetryStage({ library });
     let hasRetried = false;
-    const work = inTurn(hang, () => (hasRetried = true));
+    const work = inSequence(hang, () => (hasRetried = true));
     const request = () => servers.withRetries(work, { attemptTimeoutMs: 1_000 });
     const run = () => Promise.all([request(), Promise.reject(new Error('another branch'))]);
     await stage.run(client.holdfast.lock('album').using(run).catch(String));
@@ -296,7 +296,7 @@ guarantee(
 test('withRetries reads its options when it is called', async () => {
   const { servers } = await openRetryStage();
   const options = { maxAttempts: 2 };
-  const calling = servers.withRetries(inTurn(refuse, succeed), options);
+  const calling = servers.withRetries(inSequence(refuse, succeed), options);
   options.maxAttempts = 1;
   expect(await calling).toBe('done');
 });

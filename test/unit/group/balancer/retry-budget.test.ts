@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { group } from '../../../../lib/group/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
-import { hang, inTurn, openRetryStage, refuse, succeed, type Work } from './retry-stage.ts';
+import { hang, inSequence, openRetryStage, refuse, succeed, type Work } from './retry-stage.ts';
 
 /** Attempts of nine calls in a row that all fail. */
 const AFTER_SLOW_FAILURES = '3,3,2,1,1,1,1,1,1';
@@ -36,7 +36,7 @@ guarantee(
     const results: unknown[] = [];
     for (const fail of [hang, refuse]) {
       for (let count = 0; count < 20; count += 1)
-        results.push((await call(inTurn(fail, fail, succeed))).result);
+        results.push((await call(inSequence(fail, fail, succeed))).result);
     }
     return results.every((result) => result === 'done');
   },
@@ -116,7 +116,7 @@ guarantee(
       const servers = images.balancer({ strategy: 'round-robin' });
       for (const _ of 'ab') await call(scene.before, { maxAttempts: 1 }, servers);
       if (scene.answersMeanwhile) void wait(50).then(() => servers.withRetries(succeed));
-      return (await call(inTurn(hang, succeed), {}, servers)).tried === 'ab';
+      return (await call(inSequence(hang, succeed), {}, servers)).tried === 'ab';
     }
     return {
       admitsHealthy: await isRetried({ before: succeed, answersMeanwhile: true }),

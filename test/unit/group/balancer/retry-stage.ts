@@ -17,7 +17,7 @@ export function refuse({ id }: GroupMember): never {
 }
 
 /** Does the first work in the first attempt, the second in the second, and so on. */
-export function inTurn(...works: Work[]): Work {
+export function inSequence(...works: Work[]): Work {
   return (member, signal) => works.shift()?.(member, signal);
 }
 

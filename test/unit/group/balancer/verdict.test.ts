@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { verdictOf, verdictOfError } from '../../../../lib/group/balancer/verdict.ts';
 import { guarantee } from '../../../mutation/control.ts';
 import type { Library } from '../../../mutation/load.ts';
-import { inTurn, openRetryStage, refuse } from './retry-stage.ts';
+import { inSequence, openRetryStage, refuse } from './retry-stage.ts';
 
 const respond = (status: number) => new Response(null, { status });
 
@@ -102,7 +102,7 @@ describe.each(['using', 'withRetries'] as const)('%s', (method) => {
 
 test('a response of 500 to a retry is returned, and rests no member', async () => {
   const { call } = await openRetryStage({ outliers: { failures: 1 }, ids: 'abcdefg' });
-  const { tried, result } = await call(inTurn(refuse, () => respond(500)));
+  const { tried, result } = await call(inSequence(refuse, () => respond(500)));
   expect([tried, result]).toMatchObject(['ab', { status: 500 }]);
   let picked = '';
   while (picked.length < 12) picked += (await call(() => respond(200))).tried;

@@ -52,9 +52,9 @@ export class Orders {
     return order;
   }
 
-  demand(isKept: boolean, anomaly: string, explanation: string): void {
+  demand(isUpheld: boolean, anomaly: string, explanation: string): void {
     this.#facts += 1;
-    if (!isKept) this.#violation ??= failed(anomaly, explanation);
+    if (!isUpheld) this.#violation ??= failed(anomaly, explanation);
   }
 
   /** Returns the charge if it is a new one. */

@@ -10,9 +10,9 @@ export type Health = 'healthy' | 'sick' | 'stopping';
 export class Findings {
   verdict: Verdict = passed(0);
 
-  demand(isKept: boolean, anomaly: string, explanation: string): void {
+  demand(isUpheld: boolean, anomaly: string, explanation: string): void {
     if (!this.verdict.ok) return;
-    this.verdict = isKept ? passed(this.verdict.checked + 1) : failed(anomaly, explanation);
+    this.verdict = isUpheld ? passed(this.verdict.checked + 1) : failed(anomaly, explanation);
   }
 }
 
@@ -84,7 +84,7 @@ export class HealthRecord {
     );
   }
 
-  #demand(isKept: boolean, anomaly: string, explanation: string): void {
-    this.#findings.demand(isKept, anomaly, `${this.#id} ${explanation}`);
+  #demand(isUpheld: boolean, anomaly: string, explanation: string): void {
+    this.#findings.demand(isUpheld, anomaly, `${this.#id} ${explanation}`);
   }
 }

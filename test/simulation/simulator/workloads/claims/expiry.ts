@@ -1,6 +1,6 @@
 import { sleep } from '../../../../../lib/core/util/clock.ts';
 import { DAY_MS } from '../../../../../lib/core/util/durations.ts';
-import type { Answer, Request } from '../../../checkers/claims/history.ts';
+import type { ClaimResult, Request } from '../../../checkers/claims/history.ts';
 import { claims } from '../../releases.ts';
 import type { Habits, Thread } from '../session.ts';
 import { startFunction } from './cold-function.ts';
@@ -22,7 +22,7 @@ export async function awaitExpiries(
 ): Promise<void> {
   const { holdfast, client, random } = thread;
   const own = claims(holdfast, client.name);
-  const call = (request: Request): Promise<Answer> =>
+  const call = (request: Request): Promise<ClaimResult> =>
     recorder.record({ client, isCalm: true }, request, () => send(own, request));
   for (const kind of ['extend', 'release'] as const) {
     const answer = await call(TAKE);

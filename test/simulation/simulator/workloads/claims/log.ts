@@ -1,4 +1,4 @@
-import type { Answer, ClaimHistory, Step } from '../../../checkers/claims/history.ts';
+import type { ClaimHistory, ClaimResult, Step } from '../../../checkers/claims/history.ts';
 import type { RowChange } from '../../table.ts';
 import type { World } from '../../world.ts';
 import { NAMESPACE } from '../session.ts';
@@ -71,7 +71,8 @@ export class ClaimLog {
     const calls = all.flatMap(({ calls }) => calls);
     const steps = all.flatMap(({ commits }) => commits.flatMap(({ steps }) => steps));
     const versions = all.flatMap(({ versions }) => versions.slice(1));
-    const count = (kind: Answer['kind']) => calls.filter((it) => it.answer?.kind === kind).length;
+    const count = (kind: ClaimResult['kind']) =>
+      calls.filter((it) => it.answer?.kind === kind).length;
     return {
       calls: calls.length,
       grants: count('claimed'),

@@ -1,8 +1,8 @@
 import type { Clock } from '../../../../../lib/core/util/clock.ts';
 import type { Item } from '../../../../support/tables/language.ts';
 import {
-  type Answer,
   type Call,
+  type ClaimResult,
   type Commit,
   NO_ROW,
   type RowVersion,
@@ -50,12 +50,12 @@ export class ClaimRecorder {
   async record(
     { client, isCalm = false, isClockWrong = false }: Caller,
     request: Call['request'],
-    send: () => Promise<Answer>,
-  ): Promise<Answer> {
+    send: () => Promise<ClaimResult>,
+  ): Promise<ClaimResult> {
     const [calledMs, first] = [this.#clock.wallMs(), this.position];
     const call = { client, begun: { request, calledMs, first, isCalm, isClockWrong } };
     this.#open.add(call);
-    let answer: Answer | undefined;
+    let answer: ClaimResult | undefined;
     try {
       answer = await send();
       return answer;
@@ -85,7 +85,7 @@ export class ClaimRecorder {
     this.versions.push({ atMs: this.#clock.wallMs(), ...(row ? contentOf(row) : NO_ROW) });
   }
 
-  #end(call: OpenCall, answer: Answer | undefined): void {
+  #end(call: OpenCall, answer: ClaimResult | undefined): void {
     if (this.#open.delete(call)) this.#ended.push({ ...this.#upToNow(call), answer });
   }
 

@@ -2,13 +2,13 @@
 import type { ClaimReference, Claims } from '../../../../../lib/api/recipes.ts';
 import { isHoldfastError } from '../../../../../lib/core/util/errors.ts';
 import type { Transaction } from '../../../../../lib/transaction/index.ts';
-import type { Answer, Call, Request } from '../../../checkers/claims/history.ts';
+import type { Call, ClaimResult, Request } from '../../../checkers/claims/history.ts';
 
 export async function send(
   claims: Claims,
   request: Call['request'],
   signal?: AbortSignal,
-): Promise<Answer> {
+): Promise<ClaimResult> {
   if (request.kind === 'explain') return { kind: 'holders', ...(await claims.explain({ signal })) };
   const { owner } = request;
   if (request.kind === 'take') {
@@ -29,7 +29,11 @@ export async function send(
 }
 
 /** A guard counts as passed, because its transaction commits only then. */
-export async function addStep(tx: Transaction, claims: Claims, request: Request): Promise<Answer> {
+export async function addStep(
+  tx: Transaction,
+  claims: Claims,
+  request: Request,
+): Promise<ClaimResult> {
   const { owner } = request;
   if (request.kind === 'take') {
     return { kind: 'claimed', ...(await tx.claim(claims, { owner, leaseMs: request.leaseMs })) };
@@ -42,7 +46,7 @@ export async function addStep(tx: Transaction, claims: Claims, request: Request)
 }
 
 /** Returns what the error of a step says about claims, and throws any other error. */
-export function refusalOf(error: unknown): Answer {
+export function refusalOf(error: unknown): ClaimResult {
   if (isHoldfastError(error, 'claims-full')) return { kind: 'holders', holders: error.holders };
   if (isHoldfastError(error, 'fence-lost')) return { kind: 'none' };
   throw error;

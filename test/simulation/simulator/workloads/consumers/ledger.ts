@@ -77,10 +77,10 @@ export class Ledger {
     this.#reported.add(number);
   }
 
-  expect(check: Check, isKept: boolean, anomaly: string, explanation: string): void {
+  expect(check: Check, isUpheld: boolean, anomaly: string, explanation: string): void {
     const before = this.#verdicts.get(check) ?? passed(0);
     if (!before.ok) return;
-    this.#verdicts.set(check, isKept ? passed(before.checked + 1) : failed(anomaly, explanation));
+    this.#verdicts.set(check, isUpheld ? passed(before.checked + 1) : failed(anomaly, explanation));
   }
 
   check(): readonly CheckResult[] {

@@ -20,7 +20,7 @@ function statementsOf({ holdStatements: rows }: Library) {
   return {
     take: (id: string, units: number, token: number) =>
       rows.take(ROW, request(id, units), entry(units, token), 1_000),
-    takeTurn: (id: string, units: number, token: number, need = units) =>
+    takeFromQueue: (id: string, units: number, token: number, need = units) =>
       rows.takeFromQueue(
         ROW,
         request(id, units),
@@ -52,10 +52,10 @@ function statementsOf({ holdStatements: rows }: Library) {
 function clause(
   title: string,
   without: Control['without'],
-  isKept: (table: RowTable, send: ReturnType<typeof statementsOf>, library: Library) => boolean,
+  isUpheld: (table: RowTable, send: ReturnType<typeof statementsOf>, library: Library) => boolean,
 ): void {
   guarantee(title, { without }, (library) =>
-    isKept(new RowTable(), statementsOf(library), library),
+    isUpheld(new RowTable(), statementsOf(library), library),
   );
 }
 
@@ -90,7 +90,7 @@ clause(
   (table, client) => {
     table.send(client.take('a', 1, 100), client.join('b', 3), client.leave('b', 3));
     table.send(client.release('a'));
-    return table.send(client.takeTurn('b', 3, 200)) === 'refused';
+    return table.send(client.takeFromQueue('b', 3, 200)) === 'refused';
   },
 );
 
@@ -99,7 +99,7 @@ clause(
   'turn-with-an-old-token',
   (table, client) => {
     table.send(client.take('a', 3, 100), client.join('b', 3), client.release('a'));
-    return table.send(client.takeTurn('b', 3, 90)) === 'refused';
+    return table.send(client.takeFromQueue('b', 3, 90)) === 'refused';
   },
 );
 
@@ -109,7 +109,7 @@ clause(
   (table, client) => {
     table.send(client.take('a', 3, 100), client.join('b', 1), client.leave('b', 1));
     table.send(client.release('a'));
-    return table.send(client.takeTurn('b', 1, 200)) === 'refused';
+    return table.send(client.takeFromQueue('b', 1, 200)) === 'refused';
   },
 );
 
@@ -118,7 +118,7 @@ clause(
   'share-more-than-free',
   (table, client) => {
     table.send(client.take('a', 2, 100), client.join('b', 1), client.join('c', 1));
-    return table.send(client.takeTurn('c', 1, 200, 2)) === 'refused';
+    return table.send(client.takeFromQueue('c', 1, 200, 2)) === 'refused';
   },
 );
 

@@ -1,50 +1,53 @@
 import type { Clock, Timer } from './clock.ts';
 
-/** A turn is a timer of this length. It takes longer only if the event loop is blocked. */
-const TURN_MS = 50;
-/** The most that one turn counts toward a timeout, however long it has taken. */
+/** An iteration is a timer of this length. It takes longer only if the event loop is blocked. */
+const ITERATION_MS = 50;
+/** The most that one iteration counts toward a timeout, however long it has taken. */
 const WORTH_MS = {
-  /** Three turns in a second: send, travel, read. With more, a lost renewal costs a busy holder. */
+  /**
+   * Three iterations in a second: send, travel, read. With more, a lost renewal costs a busy
+   * holder.
+   */
   request: 333,
   /** Sixteen, for work that has to connect first, or to send several requests. */
   setup: 60,
 } as const;
-/** A response that has waited through a longer turn is older than any from a slow table. */
-const LONGEST_TURN_MS = 5_000;
+/** A response that has waited through a longer iteration is older than any from a slow table. */
+const LONGEST_ITERATION_MS = 5_000;
 
 type Work = keyof typeof WORTH_MS;
 
 /** What a timeout waits for, and for how long. */
-export interface TurnsNeeded {
+export interface IterationsNeeded {
   readonly work: Work;
   readonly timeoutMs: number;
-  /** Time after which the timeout no longer waits for turns. */
+  /** Time after which the timeout no longer waits for iterations. */
   readonly withinMs: number;
-  /** True if a response is useful after a turn of any length. @default false */
+  /** True if a response is useful after an iteration of any length. @default false */
   readonly outlastsPauses?: boolean;
   /** Returns false once the timeout must not wait any more. @default always true */
   readonly applies?: () => boolean;
 }
 
-/** The turns of one timeout. Cancel it in the end. */
-export interface TurnCount extends Timer {
-  /** Call this when the timer has fired. Calls `timeOut` at once, unless turns are missing. */
+/** The iterations of one timeout. Cancel it in the end. */
+export interface IterationCount extends Timer {
+  /** Call this when the timer has fired. Calls `timeOut` at once, unless iterations are missing. */
   after(timeOut: () => void): void;
 }
 
 /**
- * Holds timeouts back until the event loop has had the turns that a request needs. In a blocked
- * process, a timer fires while its request is still unsent, or its response unread.
+ * Holds timeouts back until the event loop has had the iterations that a request needs. In a
+ * blocked process, a timer fires while its request is still unsent, or its response unread.
  */
-export class LoopTurns {
+export class LoopIterations {
   readonly #clock: Clock;
   readonly #hasUnsent: () => boolean;
   /** All counts share one timer. With a timer each, a large batch would block the loop itself. */
-  readonly #counts = new Set<TurnCount>();
+  readonly #counts = new Set<IterationCount>();
   #timer: Timer | undefined;
   #next: PromiseWithResolvers<void> | undefined;
-  /** The present turn, and what the turns before it have counted. */
-  #turn = { sinceMs: 0, isSetup: false, request: 0, setup: 0 };
+  /** The present iteration, and what the iterations before it have counted. */
+  #iteration = { sinceMs: 0, isSetup: false, request: 0, setup: 0 };
   #pauseEndedAtMs = -Infinity;
   /** Leaves the timer to the next request. Starting one for each would slow a free lock down. */
   #keepsIdleTimer = true;
@@ -55,22 +58,22 @@ export class LoopTurns {
     this.#hasUnsent = hasUnsent;
   }
 
-  count({ work, timeoutMs, withinMs, outlastsPauses, applies }: TurnsNeeded): TurnCount {
+  count({ work, timeoutMs, withinMs, outlastsPauses, applies }: IterationsNeeded): IterationCount {
     const startMs = this.#clock.monotonicMs();
     if (this.#counts.size === 0) {
-      this.#turn = { sinceMs: startMs, isSetup: false, request: 0, setup: 0 };
+      this.#iteration = { sinceMs: startMs, isSetup: false, request: 0, setup: 0 };
       if (this.#timer === undefined) this.#startTimer();
     }
     const dueMs = this.#countedMs(work, startMs) + timeoutMs;
     const waitsAt = (nowMs: number) =>
-      this.#countedMs(work, nowMs) + TURN_MS <= dueMs &&
-      nowMs + TURN_MS <= startMs + withinMs &&
-      (outlastsPauses || this.#pauseEndedAtMs - startMs <= LONGEST_TURN_MS) &&
+      this.#countedMs(work, nowMs) + ITERATION_MS <= dueMs &&
+      nowMs + ITERATION_MS <= startMs + withinMs &&
+      (outlastsPauses || this.#pauseEndedAtMs - startMs <= LONGEST_ITERATION_MS) &&
       applies?.() !== false;
-    const count: TurnCount = {
+    const count: IterationCount = {
       after: (timeOut) => {
         if (!this.#counts.has(count)) return;
-        if (waitsAt(this.#look())) void this.#nextTurn().then(() => count.after(timeOut));
+        if (waitsAt(this.#look())) void this.#nextIteration().then(() => count.after(timeOut));
         else timeOut();
       },
       cancel: () => {
@@ -92,45 +95,49 @@ export class LoopTurns {
   }
 
   #countedMs(work: Work, nowMs: number): number {
-    const turn = this.#turn;
-    return turn[work] + Math.min(nowMs - turn.sinceMs, WORTH_MS[turn.isSetup ? 'setup' : work]);
+    const iteration = this.#iteration;
+    return (
+      iteration[work] +
+      Math.min(nowMs - iteration.sinceMs, WORTH_MS[iteration.isSetup ? 'setup' : work])
+    );
   }
 
-  #nextTurn(): Promise<void> {
+  #nextIteration(): Promise<void> {
     if (this.#next === undefined) {
       this.#next = Promise.withResolvers();
-      this.#beginTurn();
+      this.#beginIteration();
     }
     return this.#next.promise;
   }
 
-  #beginTurn(): void {
+  #beginIteration(): void {
     const sinceMs = this.#look();
     const [request, setup] = [
       this.#countedMs('request', sinceMs),
       this.#countedMs('setup', sinceMs),
     ];
-    this.#turn = { sinceMs, isSetup: this.#hasUnsent(), request, setup };
+    this.#iteration = { sinceMs, isSetup: this.#hasUnsent(), request, setup };
     this.#startTimer();
   }
 
   #startTimer(): void {
-    const onTurn = () => {
+    const onIteration = () => {
       this.#next?.resolve();
       this.#next = undefined;
       this.#timer = undefined;
-      if (this.#counts.size > 0) this.#beginTurn();
+      if (this.#counts.size > 0) this.#beginIteration();
     };
     this.#timer?.cancel();
-    // A timeout that waits for a turn has no timer of its own that would keep the process alive.
+    // A timeout that waits for an iteration has no timer of its own that would keep the process
+    // alive.
     const options = { keepsProcessAlive: this.#next !== undefined };
-    this.#timer = this.#clock.startTimer(TURN_MS, onTurn, options);
+    this.#timer = this.#clock.startTimer(ITERATION_MS, onIteration, options);
   }
 
   /** Notes a pause of the process, and returns the time. */
   #look(): number {
     const nowMs = this.#clock.monotonicMs();
-    if (nowMs - this.#turn.sinceMs > LONGEST_TURN_MS) this.#pauseEndedAtMs = nowMs;
+    if (nowMs - this.#iteration.sinceMs > LONGEST_ITERATION_MS) this.#pauseEndedAtMs = nowMs;
     return nowMs;
   }
 }

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { TurnQueue } from '../../../../lib/extras/sharing/turn-queue.ts';
+import { RoundRobinQueue } from '../../../../lib/extras/sharing/round-robin-queue.ts';
 
 function queueOf(...names: string[]) {
   const lanes: Record<string, object> = { a: {}, b: {}, c: {} };
   const items = names.map((name) => ({ name, lane: lanes[name.charAt(0)] as object }));
-  const queue = new TurnQueue<(typeof items)[number]>();
+  const queue = new RoundRobinQueue<(typeof items)[number]>();
   for (const item of items) queue.add(item);
   return { queue, items, order: () => Array.from(queue, ({ name }) => name).join(' ') };
 }

@@ -11,65 +11,68 @@ export interface Caller {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** A caller of {@link CallTurns.queue}. */
+/** A caller of {@link CallQueue.queue}. */
 interface Queuer extends Caller {
-  /** Ends only the wait for the turn. @default `signal` */
+  /** Ends only the wait in the queue, and not the work. @default `signal` */
   readonly waitSignal?: AbortSignal | undefined;
-  /** Outage that it would give up on. If a turn ahead has sat through one, it doesn't again. */
+  /**
+   * Longest outage that this caller would wait through. If work ahead in the queue has failed after
+   * a longer outage, this caller fails too, instead of waiting that long again.
+   */
   readonly outageMaxMs?: number | undefined;
 }
 
-/** A turn that ended because its retries were used up. Times are on the monotonic clock. */
+/** Work that ended because its retries were used up. Times are on the monotonic clock. */
 interface Outage {
   readonly fromMs: number;
   readonly toMs: number;
   readonly failure: Failure;
 }
 
-/** The calls of one instance for one resource, which take turns. Each waits with its own limits. */
-export class CallTurns {
+/** Runs one instance's calls for a resource in order. Each caller waits with its own limits. */
+export class CallQueue {
   protected readonly runtime: Runtime;
   readonly #name: string;
-  /** Starts the turns that wait, in order of arrival. */
+  /** For each waiting caller, the function that starts its work. */
   readonly #waiting = new Fifo<() => void>();
-  #freeTurns: number;
+  #vacancies: number;
   #outage: Outage | undefined;
 
   /**
    * @param name for error messages, such as `config 'limits'`
-   * @param concurrency number of turns that may run at once
+   * @param concurrency number of callers whose work may run at once
    */
   constructor(runtime: Runtime, name: string, { concurrency = 1 } = {}) {
     this.runtime = runtime;
     this.#name = name;
-    this.#freeTurns = concurrency;
+    this.#vacancies = concurrency;
   }
 
   /**
-   * Runs the caller's own work in its turn, and in its own invocation. Work that has started keeps
-   * the turn until it ends or calls `endTurn`, even if the signal has ended the call.
+   * Runs `work` after that of earlier callers, in the caller's own invocation. Started work blocks
+   * later callers until it ends or calls `leaveQueue`, even if `signal` has ended the call.
    */
-  async queue<Own>(caller: Queuer, work: (endTurn: () => void) => Promise<Own>): Promise<Own> {
+  async queue<Own>(caller: Queuer, work: (leaveQueue: () => void) => Promise<Own>): Promise<Own> {
     const { signal, waitSignal = signal, outageMaxMs = Infinity } = caller;
     const calledMs = this.#nowMs();
     signal?.throwIfAborted();
-    const { turn, endTurn } = this.enter();
+    const { ready, leaveQueue } = this.enter();
     try {
-      if (turn !== undefined) await raceAbort(turn, waitSignal);
+      if (ready !== undefined) await raceAbort(ready, waitSignal);
       signal?.throwIfAborted();
       const outage = this.#outage;
       if (outage && outage.toMs - Math.max(outage.fromMs, calledMs) > outageMaxMs) {
         throw errorOf(this.#name, outage.failure);
       }
     } catch (error) {
-      endTurn();
+      leaveQueue();
       throw error;
     }
-    const working = this.#takeTurn(() => work(endTurn)).finally(endTurn);
+    const working = this.#runAndNoteOutage(() => work(leaveQueue)).finally(leaveQueue);
     return raceAbort(working, signal);
   }
 
-  async #takeTurn<Own>(work: () => Promise<Own>): Promise<Own> {
+  async #runAndNoteOutage<Own>(work: () => Promise<Own>): Promise<Own> {
     const fromMs = this.#nowMs();
     try {
       return await work();
@@ -84,28 +87,31 @@ export class CallTurns {
     return this.runtime.client.clock.monotonicMs();
   }
 
-  /** Takes a turn, or a place in the queue. `endTurn` gives up either, and may be called again. */
-  protected enter(): { readonly turn: Promise<void> | undefined; readonly endTurn: () => void } {
+  /** Joins the queue. `ready` is set if the caller must wait. `leaveQueue` may be called twice. */
+  protected enter(): {
+    readonly ready: Promise<void> | undefined;
+    readonly leaveQueue: () => void;
+  } {
     let start = () => {};
-    let turn: Promise<void> | undefined;
-    if (this.#freeTurns > 0) this.#freeTurns -= 1;
+    let ready: Promise<void> | undefined;
+    if (this.#vacancies > 0) this.#vacancies -= 1;
     else {
-      turn = new Promise((resolve) => {
+      ready = new Promise((resolve) => {
         start = resolve;
       });
       this.#waiting.add(start);
     }
     let hasEnded = false;
-    const endTurn = () => {
-      if (!hasEnded && !this.#waiting.delete(start)) this.#passTurn();
+    const leaveQueue = () => {
+      if (!hasEnded && !this.#waiting.delete(start)) this.#startNext();
       hasEnded = true;
     };
-    return { turn, endTurn };
+    return { ready, leaveQueue };
   }
 
-  #passTurn(): void {
+  #startNext(): void {
     const start = this.#waiting.first;
-    if (start === undefined) this.#freeTurns += 1;
+    if (start === undefined) this.#vacancies += 1;
     else {
       this.#waiting.delete(start);
       start();

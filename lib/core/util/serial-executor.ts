@@ -1,7 +1,7 @@
 import { LatestWork } from './latest-work.ts';
 
 /** Does one piece of work after the other. */
-export class Queue {
+export class SerialExecutor {
   readonly #last = new LatestWork();
 
   /** Starts `work` once all earlier work has ended, with or without success. */

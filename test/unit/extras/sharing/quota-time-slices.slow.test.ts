@@ -30,7 +30,7 @@ function saturate(library: Library, options: QuotaOptions, sizes: readonly numbe
     return {
       starved: sizes.length - new Set(recent.map(({ by }) => by)).size,
       utilization: (total / options.limit) * (options.perMs / forMs),
-      isKept: checkBudget(uses, options).ok,
+      isUpheld: checkBudget(uses, options).ok,
     };
   };
   return { stage, processes, measure };
@@ -46,14 +46,14 @@ test.each([
   'a quota serves calls of %j in turns, and uses most of its limit per %i ms',
   async (sizes, perMs, least) => {
     const result = await saturate(await loadLibrary(), { ...TOKENS, perMs }, sizes).measure(60_000);
-    expect(result).toMatchObject({ starved: 0, isKept: true });
+    expect(result).toMatchObject({ starved: 0, isUpheld: true });
     expect(result.utilization).toBeGreaterThanOrEqual(least);
   },
 );
 
 test('a quota alternates between small calls and one that needs an empty window', async () => {
   const result = await saturate(await loadLibrary(), TOKENS, [100_000, 500, 500]).measure(60_000);
-  expect(result).toMatchObject({ starved: 0, isKept: true });
+  expect(result).toMatchObject({ starved: 0, isUpheld: true });
   // The large calls alone reach a half.
   expect(result.utilization).toBeGreaterThan(0.6);
 });
@@ -83,7 +83,7 @@ guarantee(
     const { stage, processes, measure } = saturate(library, TOKENS, [100_000, 100_000]);
     await stage.clock.advance(2_000);
     processes[0]?.clock.stepWall(240_000);
-    const { isKept, starved } = await measure(30_000);
-    return { keepsLimit: isKept, starvesNobody: starved === 0 };
+    const { isUpheld, starved } = await measure(30_000);
+    return { keepsLimit: isUpheld, starvesNobody: starved === 0 };
   },
 );

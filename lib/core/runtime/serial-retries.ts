@@ -1,12 +1,12 @@
 import { OUTAGE_MAX_MS } from '../request/retry-loop.ts';
-import { CallTurns } from './call-turns.ts';
+import { CallQueue } from './call-queue.ts';
 import type { Runtime } from './runtime.ts';
 
-/** A slow attempt, or one that waits for another caller, keeps the others waiting only this long. */
-const TURN_MAX_MS = 1_000;
+/** A slow attempt, or one that waits for another caller, blocks the others only this long. */
+const BLOCKS_MAX_MS = 1_000;
 
-interface Turns {
-  readonly calls: CallTurns;
+interface RowRetries {
+  readonly calls: CallQueue;
   callers: number;
 }
 
@@ -14,26 +14,26 @@ interface Turns {
  * Repeats an attempt that lost a race for a row, one caller of this instance at a time. If all of
  * them tried again at once, one would win each round, and n callers would cost n² requests.
  *
- * @param signal ends the wait for the turn, as does an outage that an attempt ahead gave up on
+ * @param signal ends the wait in the queue, as does an outage that an attempt ahead gave up on
  */
-export async function retryInTurn<Result>(
+export async function retrySerially<Result>(
   runtime: Runtime,
   row: string,
   signal: AbortSignal,
   attempt: () => Promise<Result>,
 ): Promise<Result> {
-  const all = runtime.shared('retry turns', () => new Map<string, Turns>());
-  const turns = all.get(row) ?? {
-    calls: new CallTurns(runtime, row),
+  const all = runtime.shared('serial retries', () => new Map<string, RowRetries>());
+  const retries = all.get(row) ?? {
+    calls: new CallQueue(runtime, row),
     callers: 0,
   };
-  all.set(row, turns);
-  turns.callers += 1;
+  all.set(row, retries);
+  retries.callers += 1;
   const caller = { signal, outageMaxMs: OUTAGE_MAX_MS.try };
   let started: Promise<Result> | undefined;
   try {
-    return await turns.calls.queue(caller, (endTurn) => {
-      const timer = runtime.client.clock.startTimer(TURN_MAX_MS, endTurn);
+    return await retries.calls.queue(caller, (leaveQueue) => {
+      const timer = runtime.client.clock.startTimer(BLOCKS_MAX_MS, leaveQueue);
       started = attempt().finally(() => timer.cancel());
       return started;
     });
@@ -42,7 +42,7 @@ export async function retryInTurn<Result>(
     if (started === undefined) throw error;
     return await started;
   } finally {
-    turns.callers -= 1;
-    if (turns.callers === 0) all.delete(row);
+    retries.callers -= 1;
+    if (retries.callers === 0) all.delete(row);
   }
 }
