@@ -5,10 +5,11 @@ import type { RolloutOrder } from '../../lib/config/rollout/rollout-machine.ts';
 import type { EndOptions } from '../../lib/core/holdable/holdable.ts';
 import type { Resource } from '../../lib/core/request/client.ts';
 import { runtimeOf } from '../../lib/core/runtime/runtime.ts';
+import { InvalidArgumentError, isHoldfastError } from '../../lib/core/util/errors.ts';
 import { type OnceStatus, onceControl } from '../../lib/extras/jobs/once/once-control.ts';
 import { scheduleControl } from '../../lib/extras/jobs/schedule/control.ts';
 import { inspectClaims, releaseClaim } from '../admin/claims.ts';
-import type { EndOutcome } from '../admin/format/holds.ts';
+import { BEYOND_NOTICE, type EndOutcome } from '../admin/format/holds.ts';
 import {
   controlSchedule,
   endHold,
@@ -68,7 +69,14 @@ async function end(
   if (!found?.holders.some((holder) => holder.id === id)) {
     throw new OutdatedViewError('This hold has ended already.');
   }
-  return commit(() => endHold(holdfast, resource, id, { immediate }));
+  return commit(() => endHold(holdfast, resource, id, { immediate })).catch(nameTheCheckbox);
+}
+
+/** The library's refusal of a plain end names an option and a flag, which the dialog doesn't have. */
+function nameTheCheckbox(error: unknown): never {
+  if (!isHoldfastError(error, 'invalid-argument') || error.argument !== 'immediate') throw error;
+  const message = `${BEYOND_NOTICE} Once its work has stopped, check “End it immediately”.`;
+  throw new InvalidArgumentError('immediate', 'true', undefined, message);
 }
 
 interface Controlling extends ScheduleRequest {

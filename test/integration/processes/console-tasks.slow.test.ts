@@ -320,7 +320,7 @@ describe('incidents in the console', { timeout: TIME_LIMIT_MS }, () => {
     const dialog = page.getByRole('dialog');
     await dialog.getByText("can't be told to stop").waitFor();
     await dialog.getByRole('button', { name: 'Release' }).click();
-    await dialog.locator('input:user-invalid').waitFor();
+    await dialog.getByText('check “End it immediately”').waitFor();
     expect(await operator.lock('lent').isHeld()).toBe(true);
     await page.getByLabel('End it immediately').check();
     await dialog.getByRole('button', { name: 'Release' }).click();

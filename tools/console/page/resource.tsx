@@ -292,7 +292,7 @@ function EndChoice({ holder: { needsImmediate } }: Pick<HolderProps, 'holder'>) 
         </p>
       )}
       <label class="choice">
-        <input type="checkbox" name="immediate" required={needsImmediate === true} />
+        <input type="checkbox" name="immediate" />
         {needsImmediate
           ? "End it immediately. I have made sure that the holder's work has stopped."
           : 'End it immediately, before the process has noticed.'}
