@@ -3,11 +3,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { expectFound } from '../mutation/control.ts';
 import { type Library, loadLibrary } from '../mutation/load.ts';
 import { findMishandled } from './accident-rules.ts';
+import { CALLS } from './calls.ts';
 import type { Subject } from './subject.ts';
-import { SUBJECTS } from './subjects.ts';
-import { SYNCHRONOUS } from './synchronous-subjects.ts';
-
-const CALLS = { ...SUBJECTS, ...SYNCHRONOUS };
 
 /** Accidents that are harmless, with the reason. */
 const HARMLESS: Readonly<Record<string, RegExp>> = {

@@ -3,14 +3,13 @@ import { expect, test } from 'vitest';
 import { expectFound } from '../mutation/control.ts';
 import { loadLibrary } from '../mutation/load.ts';
 import { allowWarning } from '../support/stage/warnings.ts';
+import { CALLS as LISTED } from './calls.ts';
 import { findLateReads } from './late-reads.ts';
 import { NESTED } from './nested-subjects.ts';
 import { RESTARTING } from './restart-subjects.ts';
 import type { Subject } from './subject.ts';
-import { SUBJECTS } from './subjects.ts';
-import { SYNCHRONOUS } from './synchronous-subjects.ts';
 
-const CALLS = { ...SUBJECTS, ...SYNCHRONOUS, ...NESTED, ...RESTARTING };
+const CALLS = { ...LISTED, ...NESTED, ...RESTARTING };
 
 /**
  * The argument that a call must go on reading, as `docs/reference/calls.md` says. Programs change

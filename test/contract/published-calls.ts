@@ -5,11 +5,18 @@ import { Project, ts } from 'ts-morph';
 /** Entry points whose functions don't work through an instance, so the contract is not theirs. */
 const WITHOUT_INSTANCE = ['./testing', './local', './functions', './infra', './mqtt'];
 
-/**
- * Lists every function and method of the published types that returns a promise or an asynchronous
- * iterable, with the names of its options. A method is named after the type that declares it.
- */
-export function publishedCalls(): Map<string, Set<string>> {
+/** What the types say about a function or a method. */
+export interface PublishedCall {
+  /** Returns a promise or an asynchronous iterable. */
+  readonly isAsynchronous: boolean;
+  /** The names of the optional fields of its parameters. */
+  readonly options: ReadonlySet<string>;
+  /** The position of its parameter `options`, and the name of one of that parameter's fields. */
+  readonly sample: { readonly position: number; readonly option: string } | undefined;
+}
+
+/** Lists every function and method of the published types. A method is named after its declarer. */
+export function publishedCalls(): Map<string, PublishedCall> {
   const { exports } = JSON.parse(readFileSync('package.json', 'utf8'));
   const project = new Project({
     compilerOptions: { strict: true, module: ts.ModuleKind.NodeNext, types: [] },
@@ -20,20 +27,25 @@ export function publishedCalls(): Map<string, Set<string>> {
       : [project.addSourceFileAtPath(types.replace(/^\.\/dist\/(.*)\.d\.ts$/, '$1.ts'))],
   );
   const checker = project.getTypeChecker().compilerObject;
-  const calls = new Map<string, Set<string>>();
+  const calls = new Map<string, PublishedCall>();
   const seen = new Set<ts.Symbol | ts.Type>();
 
   function visitValue(name: string, type: ts.Type): void {
     for (const signature of type.getNonNullableType().getCallSignatures()) {
       if (isHidden(signature)) continue;
       const parameters = signature.parameters.map((each) => checker.getTypeOfSymbol(each));
-      if (isAsynchronous(signature.getReturnType())) {
-        const options = parameters
-          .flatMap((each) => each.getNonNullableType().getProperties())
-          // The `signal` of a hold that is passed is no option.
-          .filter((each) => each.flags & ts.SymbolFlags.Optional);
-        calls.set(name, new Set([...(calls.get(name) ?? []), ...options.map((each) => each.name)]));
-      }
+      const earlier = calls.get(name);
+      const options = parameters
+        .flatMap((each) => each.getNonNullableType().getProperties())
+        // The `signal` of a hold that is passed is no option.
+        .filter((each) => each.flags & ts.SymbolFlags.Optional);
+      const position = signature.parameters.findIndex((each) => each.name === 'options');
+      const [field] = parameters[position]?.getNonNullableType().getProperties() ?? [];
+      calls.set(name, {
+        isAsynchronous: earlier?.isAsynchronous || isAsynchronous(signature.getReturnType()),
+        options: new Set([...(earlier?.options ?? []), ...options.map((each) => each.name)]),
+        sample: earlier?.sample ?? (field && { position, option: field.name }),
+      });
       visitType(signature.getReturnType());
       // What a callback receives is the program's to call.
       const callbacks = parameters.flatMap((each) => each.getCallSignatures());

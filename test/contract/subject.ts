@@ -22,6 +22,8 @@ export type Start = (options: WaitOptions, number: number) => Promise<unknown>;
 export interface Subject {
   /** Does whatever precedes the call. */
   readonly open: (context: Context) => Start | Promise<Start>;
+  /** Only of a factory: creates the object from the instance, and returns a use of that object. */
+  readonly make?: (context: Pick<Context, 'lib' | 'holdfast'>) => () => unknown;
   /** Options of a wait that it accepts. */
   readonly takes?: readonly (keyof WaitOptions)[];
   /** Takes what the call needs, in another process. Returns a function that gives it back. */

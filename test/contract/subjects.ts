@@ -446,38 +446,6 @@ export const WITHOUT_LIMITS: Readonly<Record<string, RegExp>> = {
   'has the signature that node-cron calls': /^runCoordinator\./,
 };
 
-/** Published calls that the matrix doesn't make, with the reason. */
-export const EXEMPT: Readonly<Record<string, readonly string[]>> = {
-  'sends no request': [
-    'Hold.whenEnded',
-    'LocksHold.whenEnded',
-    'Balancer.using',
-    'Balancer.withRetries',
-  ],
-  'is a rule of the matrix itself': ['Holdfast.close'],
-  'waits in suspensions of a durable function, as test/integration/durable shows': ['usingDurably'],
-  'only wraps a handler': ['asInvocation'],
-  'needs DynamoDB itself': ['Holdfast.createTable'],
-  'only passes on a step of a transaction': [
-    'TypedTable.get',
-    'TypedTable.getAll',
-    'TypedTable.insert',
-    'TypedTable.check',
-  ],
-  'only wraps once or transact, and answers their errors with a status': [
-    'respondOnce',
-    'respondInTransaction',
-  ],
-  'only passes on the calls of a document': [
-    'HoldfastProvider.initialize',
-    'HoldfastProvider.onClose',
-    'HoldfastProvider.resolveBooleanEvaluation',
-    'HoldfastProvider.resolveStringEvaluation',
-    'HoldfastProvider.resolveNumberEvaluation',
-    'HoldfastProvider.resolveObjectEvaluation',
-  ],
-};
-
 /** What goes on in the background. Each returns a test of whether it still does its work. */
 export const BACKGROUND: Readonly<Record<string, Open<Promise<() => Promise<boolean>>>>> = {
   join: async (context) => {

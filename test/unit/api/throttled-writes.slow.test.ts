@@ -5,7 +5,7 @@ import { Holdfast } from '../../../lib/index.ts';
 import { MemoryEngine, SeededRandom, VirtualClock } from '../../../lib/testing/index.ts';
 import { intercept } from '../../../lib/testing/intercept.ts';
 import { guarantee } from '../../mutation/control.ts';
-import { CALLS, type Use } from '../../support/calls/every-call.ts';
+import { CALLS, type Use } from '../../support/calls/sample-calls.ts';
 import { HoldStage } from '../../support/features/holds.ts';
 
 const THROTTLED: Failed = {

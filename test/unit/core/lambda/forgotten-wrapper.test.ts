@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { CALLS } from '../../../support/calls/every-call.ts';
+import { CALLS } from '../../../support/calls/sample-calls.ts';
 import { Stage } from '../../../support/stage/stage.ts';
 
 test.each(['using', 'tryAcquire', 'lead', 'locks', 'readWriteLock', 'slots', 'once'])(

@@ -21,7 +21,7 @@ export const limiter = (holdfast: Holdfast) =>
 const exported = async (holdfast: Holdfast) =>
   recipes.exportHold(await permits(holdfast).acquire(), { leaseMs: 60_000 });
 
-/** Calls of every feature, which all succeed on an empty table. */
+/** A sample of calls from across the features, which all succeed on an empty table. */
 export const CALLS: Readonly<Record<string, Use>> = {
   using: (holdfast) => holdfast.lock('it').using(() => {}),
   tryAcquire: (holdfast) => holdfast.lock('it').tryAcquire(),
