@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { resultOf, startWorker } from '../../test/support/system/processes.ts';
@@ -18,22 +18,19 @@ export async function runWorkers(
   work: Omit<Work, 'file'>,
   nowMs: () => number,
 ): Promise<Yield> {
-  const folder = mkdtempSync(join(tmpdir(), 'holdfast-bench-'));
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'holdfast-bench-'));
+  const folder = temporary.path;
   const startedMs = nowMs();
-  try {
-    const files = Array.from({ length: processes }, (_, index) => join(folder, `${index}`));
-    const requests = await Promise.all(files.map((file) => countRequests({ ...work, file })));
-    const elapsedMs = nowMs() - startedMs;
-    const given = new BigInt64Array(processes * work.count);
-    for (const [index, file] of files.entries()) {
-      const bytes = readFileSync(file);
-      const part = new BigInt64Array(bytes.buffer, bytes.byteOffset, work.count);
-      given.set(part, index * work.count);
-    }
-    return { given: given.sort(), requests: requests.reduce((a, b) => a + b, 0), elapsedMs };
-  } finally {
-    rmSync(folder, { recursive: true });
+  const files = Array.from({ length: processes }, (_, index) => join(folder, `${index}`));
+  const requests = await Promise.all(files.map((file) => countRequests({ ...work, file })));
+  const elapsedMs = nowMs() - startedMs;
+  const given = new BigInt64Array(processes * work.count);
+  for (const [index, file] of files.entries()) {
+    const bytes = readFileSync(file);
+    const part = new BigInt64Array(bytes.buffer, bytes.byteOffset, work.count);
+    given.set(part, index * work.count);
   }
+  return { given: given.sort(), requests: requests.reduce((a, b) => a + b, 0), elapsedMs };
 }
 
 /** Counts equal neighbors. */

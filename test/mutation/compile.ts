@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { changeOf } from './load.ts';
 import { FOLDERS } from './locate.ts';
@@ -36,19 +36,16 @@ export interface Misfit {
  */
 export function findMisfits(mutants: readonly Mutant[]): Misfit[] {
   mkdirSync('.build', { recursive: true });
-  const root = mkdtempSync('.build/compiled-bugs-');
-  try {
-    for (const folder of FOLDERS) cpSync(folder, join(root, folder), { recursive: true });
-    const bugs = new Map(mutants.map((mutant) => [writeCopy(root, mutant), mutant.name]));
-    return compile(root, [...bugs.keys()]).flatMap((report) => {
-      const [, path = '', error = ''] = /^(.+?)\(\d+,\d+\): error (.*)/s.exec(report) ?? [];
-      const bug = bugs.get(path);
-      if (bug === undefined) throw new Error(`tsc failed outside the planted bugs: ${report}`);
-      return MISFITS.some((misfit) => misfit.test(error)) ? [{ bug, error }] : [];
-    });
-  } finally {
-    rmSync(root, { recursive: true });
-  }
+  using temporary = mkdtempDisposableSync('.build/compiled-bugs-');
+  const root = temporary.path;
+  for (const folder of FOLDERS) cpSync(folder, join(root, folder), { recursive: true });
+  const bugs = new Map(mutants.map((mutant) => [writeCopy(root, mutant), mutant.name]));
+  return compile(root, [...bugs.keys()]).flatMap((report) => {
+    const [, path = '', error = ''] = /^(.+?)\(\d+,\d+\): error (.*)/s.exec(report) ?? [];
+    const bug = bugs.get(path);
+    if (bug === undefined) throw new Error(`tsc failed outside the planted bugs: ${report}`);
+    return MISFITS.some((misfit) => misfit.test(error)) ? [{ bug, error }] : [];
+  });
 }
 
 /** Returns the path of the copy, relative to `root`. */

@@ -1,15 +1,14 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it } from 'vitest';
+import { temporaryFolder } from '../support/system/temporary-folder.ts';
 import { locate } from './locate.ts';
 
 const TEXT = 'if (a < b) c();';
 const BUG = { name: 'example', realBug: '', file: 'lib/old/a.ts', find: 'a < b', replace: '' };
 
 function locateAmong(files: Record<string, string>): string {
-  const root = mkdtempSync(join(tmpdir(), 'holdfast-locate-'));
-  onTestFinished(() => rmSync(root, { recursive: true }));
+  const root = temporaryFolder();
   for (const [path, text] of Object.entries({ 'functions/z.ts': '', 'lib/z.ts': '', ...files })) {
     mkdirSync(dirname(join(root, path)), { recursive: true });
     writeFileSync(join(root, path), text);

@@ -1,12 +1,10 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { onTestFinished } from 'vitest';
+import { temporaryFolder } from '../support/system/temporary-folder.ts';
 
 /** Writes a page that lasts until the end of the test, and returns its path. */
 export function writePage(markdown: string): string {
-  const folder = mkdtempSync(join(tmpdir(), 'holdfast-page-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder();
   const path = join(folder, 'page.md');
   writeFileSync(path, markdown);
   return path;

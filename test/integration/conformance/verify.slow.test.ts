@@ -1,5 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DynamoDBClient, ScanCommand } from '@aws-sdk/client-dynamodb';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -20,6 +19,7 @@ import { checkPermissions } from '../../../tools/admin/verify/permissions.ts';
 import { lineOf, reportOf } from '../../../tools/admin/verify/report.ts';
 import { type Result, runCheck, verify } from '../../../tools/admin/verify/verify.ts';
 import { resultOf, startProcess } from '../../support/system/processes.ts';
+import { temporaryFolder } from '../../support/system/temporary-folder.ts';
 import { serviceError, startWireServer } from '../../support/system/wire-server.ts';
 import { environmentFor } from '../processes/support/command-environment.ts';
 
@@ -65,8 +65,7 @@ test('npm run verify shows and reports its endpoint without the password', SLOW,
   // Each check ends at its first request, and the report is still written.
   const server = await startWireServer(() => serviceError('AccessDeniedException'));
   onTestFinished(server.close);
-  const folder = mkdtempSync(join(tmpdir(), 'holdfast-report-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder();
   const [plain, path] = [`${server.client.endpoint}`, join(folder, 'report.md')];
   const url = plain.replace('//', '//ada:secret@');
   const program = ['scripts/run.mjs', 'tools/cli/verify-report.ts'];

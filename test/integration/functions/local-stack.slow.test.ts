@@ -1,10 +1,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import type { EventBridgeHandler, SQSHandler } from 'aws-lambda';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { BusEvent, LockReleasedDetail } from '../../../functions/index.ts';
 import { config } from '../../../lib/config/index.ts';
 import { sleep, systemClock } from '../../../lib/core/util/clock.ts';
@@ -14,6 +11,7 @@ import { type LocalStack, startLocalStack } from '../../../lib/local/index.ts';
 import { deploy } from '../../../lib/local/stack/invoke.ts';
 import { ClientClock } from '../../../lib/testing/client-clock.ts';
 import { transactions } from '../../../lib/transaction/index.ts';
+import { temporaryFolder } from '../../support/system/temporary-folder.ts';
 
 const tables = { photos: ['pk', 'sk'] } as const;
 let stack: LocalStack;
@@ -197,8 +195,7 @@ describe('a local stack with eventTypes', () => {
 
 describe('a stored local stack', () => {
   it('reports a worker that has died before its restart', async () => {
-    const directory = mkdtempSync(join(tmpdir(), 'holdfast-restart-'));
-    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const directory = temporaryFolder();
     {
       await using first = await startLocalStack({ directory });
       const clock = new ClientClock(systemClock);
@@ -284,8 +281,7 @@ describe('a local stack with a read lag', () => {
   });
 
   it('stores a write at once, and shows stored data from the start', async () => {
-    const directory = mkdtempSync(join(tmpdir(), 'holdfast-lag-'));
-    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const directory = temporaryFolder();
     const earlier = await startLocalStack({ tables, directory, readLagMs: 60_000 });
     await connect(earlier).put('first');
     // Unlike stop(), this doesn't end the lag.

@@ -20,6 +20,7 @@ import { transactions } from '../../../lib/transaction/index.ts';
 import { bundle } from '../../../scripts/bundle.mjs';
 import { startProcess } from '../../support/system/processes.ts';
 import { makeProject } from '../../support/system/project-folder.ts';
+import { temporaryFolder } from '../../support/system/temporary-folder.ts';
 
 const credentials = { accessKeyId: 'local', secretAccessKey: 'local' };
 
@@ -96,8 +97,7 @@ export async function handler({ detail }) {
 }`;
 
 test('dev passes on the events from while its handler loads, and prints each outcome', async () => {
-  const folder = mkdtempSync(join(tmpdir(), 'holdfast-handler-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder();
   writeFileSync(join(folder, 'handler.mjs'), HANDLER);
   const output = await spawnDev([], ['--handler', join(folder, 'handler.mjs')]);
   await expect.poll(() => output.printed, { timeout: 60_000 }).toContain('mqtt://');

@@ -1,11 +1,8 @@
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { DynamoDB, DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { DynamoDBDocumentClient, ScanCommand, TransactWriteCommand } from '@aws-sdk/lib-dynamodb';
-import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import { Holdfast } from '../../../lib/index.ts';
 import { startLocalTable } from '../../../lib/local/index.ts';
 import { bundle } from '../../../scripts/bundle.mjs';
@@ -14,6 +11,7 @@ import { bundlePlanted } from '../../mutation/load.ts';
 import type { MutantName } from '../../mutation/mutants.ts';
 import { runOrThrow, startProcess } from '../../support/system/processes.ts';
 import { freePort, type ServerProcess, startServer } from '../../support/system/servers.ts';
+import { temporaryFolder } from '../../support/system/temporary-folder.ts';
 
 const TableName = 'coordination';
 const KILLS = 4;
@@ -23,9 +21,8 @@ const TIME_LIMIT_MS = 60_000;
 
 let directory: string;
 beforeEach(() => {
-  directory = mkdtempSync(join(tmpdir(), 'holdfast-local-'));
+  directory = temporaryFolder();
 });
-afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
 /** Client settings for a table that another process serves. */
 const clientConfigOf = (port: number) => ({

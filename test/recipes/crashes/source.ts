@@ -1,10 +1,8 @@
 /** Turns printed text into the bundle of a Lambda function. */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { build } from 'esbuild';
 import { parseSync } from 'rolldown/utils';
-import { onTestFinished } from 'vitest';
+import { temporaryFolder } from '../../support/system/temporary-folder.ts';
 import { type Place, readBlock } from '../blocks.ts';
 import { nameOf } from '../load.ts';
 
@@ -31,8 +29,7 @@ export function readDeclarations(
 
 /** Bundles a module of `folder` with today's library. The file lasts until the end of the test. */
 export async function bundle(contents: string, folder = '.'): Promise<string> {
-  const output = mkdtempSync(join(tmpdir(), 'holdfast-recipe-'));
-  onTestFinished(() => rmSync(output, { recursive: true }));
+  const output = temporaryFolder();
   const outfile = join(output, 'handler.cjs');
   await build({
     stdin: { contents, loader: 'ts', resolveDir: resolve(folder) },

@@ -1,13 +1,13 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { App, RemovalPolicy, Stack } from 'aws-cdk-lib';
 import { transformSync } from 'esbuild';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { removeAssembliesAfterAll } from '../../stack/synthesis/assemblies.ts';
 import { resolveTemplate } from '../../stack/synthesis/resolve-template.ts';
 import { runOrThrow } from '../../support/system/processes.ts';
+import { temporaryFolder } from '../../support/system/temporary-folder.ts';
 import { load, RELEASED, TODAY } from './releases.ts';
 
 interface Template {
@@ -51,8 +51,7 @@ function synthesize(folder: string, props: object, id = 'Holdfast'): Template {
 
 /** Synthesizes the example of a package on that package, without bundling its functions. */
 async function synthesizeExample(folder: string): Promise<Template> {
-  const outdir = mkdtempSync(join(tmpdir(), 'holdfast-example-'));
-  onTestFinished(() => rmSync(outdir, { recursive: true }));
+  const outdir = temporaryFolder();
   const cwd = join(folder, 'examples/serverless');
   const infra = JSON.stringify(join(folder, 'dist/infra/index.js'));
   const source = readFileSync(join(cwd, 'stack.ts'), 'utf8').replace("'holdfast/infra'", infra);

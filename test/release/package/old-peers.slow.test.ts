@@ -1,10 +1,10 @@
 /** npm installs Holdfast beside any version of an optional peer, so each entry point checks its own. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { runOrThrow } from '../../support/system/processes.ts';
+import { temporaryFolder } from '../../support/system/temporary-folder.ts';
 
 test.each([
   {
@@ -50,8 +50,7 @@ test.each([
     says: /^peer-missing .*needs aws-cdk-lib 2\.\d+/,
   },
 ])('an old $peer counts as missing', async ({ peer, exports, source, call, says }) => {
-  const cwd = mkdtempSync(join(tmpdir(), 'holdfast-peer-'));
-  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  const cwd = temporaryFolder();
   const folder = join(cwd, 'node_modules', peer);
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, 'package.json'), '{ "version": "0.1.0" }');

@@ -1,4 +1,4 @@
-import { copyFileSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, cpSync, mkdtempDisposableSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { runOrThrow } from '../../support/system/processes.ts';
@@ -14,20 +14,17 @@ const LEFTOVERS = ['node_modules/a/package.json', 'cdk.out/tree.json', 'package-
 
 /** Packs a built `dist` with today's papers, as npm would publish them, into the file `tarball`. */
 export async function pack(dist: string, tarball: string): Promise<void> {
-  const stage = mkdtempSync(join(tmpdir(), 'holdfast-stage-'));
-  try {
-    cpSync(dist, join(stage, 'dist'), { recursive: true });
-    // The site's own packages take 150 MB.
-    const filter = (path: string) => !path.endsWith('node_modules');
-    for (const file of PAPERS) cpSync(file, join(stage, file), { recursive: true, filter });
-    for (const file of LEFTOVERS) cpSync('package.json', join(stage, 'examples/serverless', file));
-    // Without its scripts, the package isn't built again.
-    const { scripts: _, ...manifest } = JSON.parse(readFileSync('package.json', 'utf8'));
-    writeFileSync(join(stage, 'package.json'), JSON.stringify(manifest));
-    // Prints only the file's name. With `--json`, npm 11 prints an array, and npm 12 an object.
-    const { stdout } = await runOrThrow('npm', ['pack', '--silent'], { cwd: stage });
-    copyFileSync(join(stage, stdout.trim()), tarball);
-  } finally {
-    rmSync(stage, { recursive: true });
-  }
+  using temporary = mkdtempDisposableSync(join(tmpdir(), 'holdfast-stage-'));
+  const stage = temporary.path;
+  cpSync(dist, join(stage, 'dist'), { recursive: true });
+  // The site's own packages take 150 MB.
+  const filter = (path: string) => !path.endsWith('node_modules');
+  for (const file of PAPERS) cpSync(file, join(stage, file), { recursive: true, filter });
+  for (const file of LEFTOVERS) cpSync('package.json', join(stage, 'examples/serverless', file));
+  // Without its scripts, the package isn't built again.
+  const { scripts: _, ...manifest } = JSON.parse(readFileSync('package.json', 'utf8'));
+  writeFileSync(join(stage, 'package.json'), JSON.stringify(manifest));
+  // Prints only the file's name. With `--json`, npm 11 prints an array, and npm 12 an object.
+  const { stdout } = await runOrThrow('npm', ['pack', '--silent'], { cwd: stage });
+  copyFileSync(join(stage, stdout.trim()), tarball);
 }

@@ -1,11 +1,11 @@
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { VERSION } from '../../../lib/core/util/copies.ts';
 import { describeCheckout } from '../../../tools/cli/commands/diagnostics/checkout.ts';
 import { summarize } from '../../../tools/verify-aws/summary.ts';
+import { temporaryFolder } from '../../support/system/temporary-folder.ts';
 
 test.each([
   ['Metrics', 'holds', false, /This run suffices for 1\.0$/],
@@ -21,8 +21,7 @@ test.each([
 });
 
 test('a report names the version, the commit, and uncommitted changes', () => {
-  const cwd = mkdtempSync(join(tmpdir(), 'holdfast-checkout-'));
-  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  const cwd = temporaryFolder();
   const settings = [
     'user.name=test',
     'user.email=test@example.com',

@@ -1,16 +1,15 @@
-import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { startLocalTable } from '../../../../lib/local/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
+import { temporaryFolder } from '../../../support/system/temporary-folder.ts';
 
 const SUBFOLDER = 'holdfast-store';
 const TEXT = 'a day of orders\n';
 
 function makeFolder(...names: readonly string[]): string {
-  const folder = mkdtempSync(join(tmpdir(), 'holdfast-directory-'));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const folder = temporaryFolder();
   for (const name of names) writeFileSync(join(folder, name), TEXT);
   return folder;
 }

@@ -1,11 +1,9 @@
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { LocalEngine } from '../../../../lib/local/engine/local-engine.ts';
 import type { BridgeRecord } from '../../../../lib/local/index.ts';
 import { VirtualClock } from '../../../../lib/testing/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
+import { temporaryFolder } from '../../../support/system/temporary-folder.ts';
 
 /** Creates, writes and deletes each table in turn, closes the engine, and returns the records. */
 async function record(engine: LocalEngine, tables: readonly string[]): Promise<BridgeRecord[]> {
@@ -50,8 +48,7 @@ guarantee(
   'sequence numbers grow across restarts, even if the clock stands still or goes back',
   { without: 'local-sequence-not-stored' },
   async (library) => {
-    const directory = mkdtempSync(join(tmpdir(), 'holdfast-'));
-    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const directory = temporaryFolder();
     const records: BridgeRecord[] = [];
     for (const startWallMs of [2e12, 2e12, 1e12]) {
       const engine = await library.LocalEngine.open(directory, new VirtualClock({ startWallMs }));
