@@ -109,7 +109,7 @@ install_packages() {
 }
 
 pack() {
-  step 120 'packing' node scripts/run.mjs test/release/package/pack-dist.ts "$HOLDFAST_PACKAGE"
+  step 120 'packing' node test/release/package/pack-dist.ts "$HOLDFAST_PACKAGE"
 }
 
 # The README's commands must pass whatever a user's shell has set.

@@ -2,7 +2,7 @@
  * Retakes the console's screenshots in docs/images. Needs Chromium, and two minutes for the holds
  * to age:
  *
- *   node scripts/run.mjs scripts/screenshots.ts
+ *   node scripts/screenshots.ts
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { rateLimit } from '../lib/api/rate-limit.ts';

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { atMost, type Figure, type Section, timed } from '../common/report.ts';
 
-const PROGRAM = ['scripts/run.mjs', 'bench/http/upload-process.ts'];
+const PROGRAM = ['bench/http/upload-process.ts'];
 
 export const UPLOAD: Section = {
   name: 'upload',

@@ -1,5 +1,6 @@
 import { Holdfast } from '../../lib/api/holdfast.ts';
 import { sleep } from '../../lib/core/util/clock.ts';
+import { consumeOnce } from '../../lib/integrations/sqs/index.ts';
 import { withSockets } from '../../test/support/stage/sockets.ts';
 import { compareTimes, type Times } from '../common/peer-times.ts';
 import { createPowertoolsStore } from '../common/powertools-store.ts';
@@ -14,7 +15,6 @@ import {
   type Shape,
   timeBatch,
 } from './batches.ts';
-import * as ours from './functions/holdfast.ts';
 import * as peer from './functions/powertools.ts';
 
 /** The default of the SDK's client, and of Holdfast's. */
@@ -52,7 +52,7 @@ async function measure(shape: Shape, rounds: number) {
   const random = world.random.fork('holdfast');
   const holdfast = new Holdfast({ mode: 'lambda', engine: connect(), clock, random });
   const handlers: Handler[] = [
-    ours.createHandler(newWork(), holdfast),
+    holdfast.handler(consumeOnce(holdfast, 'ship', newWork(), { id: (parcel) => parcel.id })),
     peer.createHandler(newWork(), createPowertoolsStore(world, connect())),
   ];
   const times: Times = [[], []];

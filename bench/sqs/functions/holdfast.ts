@@ -4,7 +4,7 @@ import { consumeOnce } from 'holdfast/sqs';
 
 export function createHandler<Parcel extends { id: string }>(
   work: (parcel: Parcel) => Promise<void>,
-  holdfast = new Holdfast(),
 ) {
+  const holdfast = new Holdfast();
   return holdfast.handler(consumeOnce(holdfast, 'ship', work, { id: (parcel) => parcel.id }));
 }

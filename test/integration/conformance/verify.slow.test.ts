@@ -68,7 +68,7 @@ test('npm run verify shows and reports its endpoint without the password', SLOW,
   const folder = temporaryFolder();
   const [plain, path] = [`${server.client.endpoint}`, join(folder, 'report.md')];
   const url = plain.replace('//', '//ada:secret@');
-  const program = ['scripts/run.mjs', 'tools/cli/verify-report.ts'];
+  const program = ['tools/cli/verify-report.ts'];
   const words = [...program, '--table', 'denied', '--endpoint', url, '--report', path];
   const child = startProcess(process.execPath, words, { env: environmentFor(plain) });
   const { stdout, stderr } = await resultOf(child);

@@ -2,7 +2,7 @@
  * Takes a first lock with the processor of a small function, under AWS's runtime client and over TLS:
  *
  *   .ci/install-lambda-runtime
- *   node scripts/run.mjs test/integration/runtime-client/slow-processor.ts
+ *   node test/integration/runtime-client/slow-processor.ts
  *
  * The function runs on the same Node as this program.
  */

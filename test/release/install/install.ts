@@ -1,7 +1,7 @@
 /**
  * Installs the package as users do, and takes a lock in each kind of project:
  *
- *   node scripts/run.mjs test/release/install/install.ts [--only-newest-sdk]
+ *   node test/release/install/install.ts [--only-newest-sdk]
  *
  * Covers each version, package manager, runtime and format, but not every combination.
  */

@@ -46,17 +46,19 @@ echo '{"success":true,"numPassedTests":1,"numFailedTests":0,"testResults":[]}' >
 `;
 
 /** The same for the programs that Node runs. */
+const PROGRAMS = ['test/release/package/pack-dist.ts', 'test/release/compatibility/prepare.ts'];
 const RUNNER = `import { spawnSync } from 'node:child_process';
-process.exit(spawnSync('bin/program', [process.argv[2]]).status);`;
+import { relative } from 'node:path';
+process.exit(spawnSync('bin/program', [relative('.', process.argv[1])]).status);`;
 
 let folder: string;
 
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'holdfast-builds-'));
   cpSync('.ci', join(folder, '.ci'), { recursive: true });
-  for (const path of [...STAND_INS, 'bench/lock.ts', 'scripts/run.mjs']) {
+  for (const path of [...STAND_INS, 'bench/lock.ts', ...PROGRAMS]) {
     mkdirSync(dirname(join(folder, path)), { recursive: true });
-    writeFileSync(join(folder, path), path.endsWith('.mjs') ? RUNNER : STAND_IN, { mode: 0o755 });
+    writeFileSync(join(folder, path), PROGRAMS.includes(path) ? RUNNER : STAND_IN, { mode: 0o755 });
   }
 });
 
