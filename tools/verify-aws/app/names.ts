@@ -30,6 +30,7 @@ export type Outputs = Readonly<
     | 'Holder'
     | 'Finisher'
     | 'Received'
+    | 'Steps'
     | 'Alarms'
     | 'FailureQueues',
     string
