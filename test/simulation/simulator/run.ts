@@ -75,15 +75,16 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
   const trace = new Trace(options.onLine);
   const capacity = capacityOf(workload, clock);
   const onChange = (change: RowChange) => workload.onChange?.(change);
-  const table = new SimulatedTable(clock, onChange, capacity, workload.tables);
-  const engine = workload.createEngine?.(clock) ?? table.engine;
+  const besides = (memory: Engine) => options.besides?.(memory, clock) ?? memory;
+  const table = new SimulatedTable(clock, onChange, capacity, workload.tables, besides);
+  const ownEngine = workload.createEngine?.(clock);
   using _ = workload.enter?.();
   const world = new World({
     clock,
     random: random.fork('world'),
     faultProfile,
     trace,
-    engine: options.besides?.(engine, clock) ?? engine,
+    engine: ownEngine ? besides(ownEngine) : table.engine,
     history: table.history,
     clientNames: workload.clientNames,
     fleet: options.fleet ?? 'current',
