@@ -11,7 +11,7 @@ const below = (parent: string, names: string) =>
 const CORE = below('lib/core', 'util scope table request runtime watch hold work lambda holdable');
 const FEATURES = [
   ...below('lib', 'naming config group locks transaction election'),
-  ...below('lib/extras', 'barrier jobs rate-limit sharing'),
+  ...below('lib/extras', 'barrier jobs outbox rate-limit sharing'),
 ];
 const ABOVE = [
   ...below('lib', 'api integrations testing/emulator testing'),

@@ -1,4 +1,5 @@
 import { once } from '../../../lib/api/once.ts';
+import { outbox } from '../../../lib/api/outbox.ts';
 import { rateLimit } from '../../../lib/api/rate-limit.ts';
 import * as recipes from '../../../lib/api/recipes.ts';
 import { config } from '../../../lib/config/index.ts';
@@ -42,6 +43,8 @@ export const CALLS: Readonly<Record<string, Use>> = {
   rateLimit: (holdfast) => limiter(holdfast).take('key'),
   transact: (holdfast) =>
     transactions(holdfast, { tables: {} }).transact((tx) => tx.next(sequence(holdfast, 'it'))),
+  send: (holdfast) =>
+    transactions(holdfast, { tables: {} }).transact((tx) => outbox(holdfast, 'it').send(tx, 'hi')),
   publish: (holdfast) => flags(holdfast).publish({ isNew: true }),
   update: (holdfast) => flags(holdfast).update(() => ({ isNew: true })),
   get: (holdfast) => flags(holdfast).get(),
