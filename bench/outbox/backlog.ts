@@ -1,0 +1,102 @@
+/** Runs the relay's bundle in a process of its own, against a server that only plays its two peers. */
+import { createHash } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { resolve } from 'node:path';
+import { json } from 'node:stream/consumers';
+import type { Attributes } from '../../lib/core/table/attribute.ts';
+import { BUDGET_MS } from '../../lib/extras/outbox/relay.ts';
+import { SHARDS } from '../../lib/extras/outbox/rows.ts';
+import { runOrThrow } from '../../test/support/system/processes.ts';
+import { runAsFunction } from '../common/functions.ts';
+import { atMost, type Figure, type Section, timed } from '../common/report.ts';
+
+const FOLDER = '.build/bench/relay';
+const BODY = JSON.stringify('x'.repeat(248));
+const MD5_OF_BODY = createHash('md5').update(BODY).digest('hex');
+/** Share of a core that Lambda gives to a function with 1,024 MB. */
+const CORES = 1_024 / 1_769;
+
+interface Request {
+  readonly Limit: number;
+  readonly ExclusiveStartKey?: { readonly sk: { readonly S: string } };
+  readonly ExpressionAttributeValues: { readonly ':pk': { readonly S: string } };
+  readonly QueueUrl: string;
+}
+
+/** What `sweeps.mjs` prints for each outbox, and for the SDK alone. */
+interface Used {
+  readonly name: string;
+  readonly processorMs: number;
+  readonly peakMb: number;
+}
+
+/** Makes up a page of timers that are due. The name of an outbox is the length of its backlog. */
+function pageOf({ ExpressionAttributeValues: { ':pk': pk }, ExclusiveStartKey, Limit }: Request) {
+  const [, , backlog, shard] = pk.S.split('#').map(Number) as [never, never, number, number];
+  const last = Number(ExclusiveStartKey?.sk.S.split('#').at(-1) ?? shard - SHARDS);
+  const Items: Attributes[] = [];
+  for (let id = last + SHARDS; id < backlog && Items.length < Limit; id += SHARDS) {
+    Items.push({
+      pk,
+      sk: { S: `outbox#at#${`${id}`.padStart(16, '0')}#${id}` },
+      body: { S: BODY },
+    });
+  }
+  const next = Items.length === Limit && { LastEvaluatedKey: { pk, sk: Items.at(-1)?.sk } };
+  return { Items, ...next };
+}
+
+/** Returns the use of the processor, and the number of messages, by the name of each queue. */
+async function measure(backlogs: readonly number[], plainSends: number) {
+  await runOrThrow(process.execPath, ['scripts/build-functions.mjs', FOLDER]);
+  const sent = new Map<string, number>();
+  await using server = createServer(async (request, response) => {
+    const input = (await json(request)) as Request;
+    const operation = `${request.headers['x-amz-target']}`.split('.')[1];
+    if (operation === 'Query') return void response.end(JSON.stringify(pageOf(input)));
+    if (operation !== 'SendMessage') return void response.end('{}');
+    const queue = `${input.QueueUrl.split('/').at(-1)}`;
+    sent.set(queue, (sent.get(queue) ?? 0) + 1);
+    response.end(JSON.stringify({ MessageId: 'id', MD5OfMessageBody: MD5_OF_BODY }));
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const handler = resolve(FOLDER, 'relay/handler.mjs');
+  const output = await runAsFunction(['bench/outbox/sweeps.mjs', handler, BODY, `${plainSends}`], {
+    AWS_ENDPOINT_URL: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+    HOLDFAST_TABLE: 'coordination',
+    HOLDFAST_RELAY: 'Shop/Holdfast/Relay',
+    HOLDFAST_OUTBOXES: backlogs.map((backlog) => `default/${backlog}`).join(),
+  });
+  const used: Used[] = JSON.parse(`${output.trim().split('\n').at(-1)}`);
+  return used.map((each) => ({ ...each, sent: sent.get(each.name) ?? 0 }));
+}
+
+export const BACKLOG: Section = {
+  name: 'backlog',
+  async run(scale) {
+    // The first backlog gives the compiler time to optimize.
+    const backlogs = scale === 'full' ? [5_000, 1_000, 100_000] : [20, 100];
+    const [, ...runs] = await measure(backlogs, scale === 'full' ? 5_000 : 160);
+    const figures = runs.flatMap(({ name, sent, processorMs, peakMb }): Figure[] => {
+      const value = processorMs / sent;
+      if (name === 'sdk') return [{ name: 'SendMessage alone: processor', value, unit: 'ms' }];
+      const perSweep = Math.round((BUDGET_MS * CORES) / value);
+      return [
+        { name: `${name} waiting: sent`, value: sent, unit: '' },
+        {
+          name: `${name} waiting: processor`,
+          value,
+          unit: 'ms',
+          target: timed(atMost(value, 1.5)),
+        },
+        { name: `${name} waiting: a sweep with 1,024 MB`, value: perSweep, unit: 'messages' },
+        { name: `${name} waiting: most memory so far`, value: Math.round(peakMb), unit: 'MB' },
+      ];
+    });
+    const method =
+      'real time; one sweep of each backlog by the bundled relay, on loopback without TLS';
+    return { title: "The relay's processor time for a message", method, figures };
+  },
+};
