@@ -19,7 +19,7 @@ export function describeAlarms(stack: DeployedStack, StateValue: string): object
   };
 }
 
-/** AWS's metrics have data if their resource exists, and ours if the fan-out has logged them. */
+/** AWS's metrics have data if their resource exists, and ours if a function has logged them. */
 export function getMetricStatistics(
   stack: DeployedStack,
   input: Partial<GetMetricStatisticsInput>,
@@ -35,6 +35,8 @@ export function getMetricStatistics(
   ];
   const hasData = Namespace.startsWith('AWS/')
     ? exists && !MetricName.includes('Throttle')
-    : parts.every((part) => stack.function('HoldfastFanOut').log.includes(part));
+    : ['HoldfastFanOut', 'HoldfastRelay'].some((name) =>
+        parts.every((part) => stack.function(name).log.includes(part)),
+      );
   return { Datapoints: hasData ? [{ Minimum: 0 }] : [] };
 }

@@ -170,6 +170,7 @@ export class LoopbackAccount implements AsyncDisposable {
     for (let round = 1; !this.#isClosed; round += 1) {
       await stack.deliver();
       if (round % ROUNDS_PER_MINUTE === 0) await stack.fireSchedules('rate(1 minute)');
+      if (round % (5 * ROUNDS_PER_MINUTE) === 1) await stack.fireSchedules('rate(5 minutes)');
       await delay(250);
     }
   }

@@ -110,7 +110,9 @@ export class DeployedStack implements AsyncDisposable {
       const { ScheduleExpression: own, Targets } = Properties;
       if (!own || own !== (schedule ?? own)) continue;
       const [{ Arn, Input }] = Targets;
-      await this.#invokeTarget(Arn, Input === undefined ? event : JSON.parse(Input));
+      // Clients go to the host in a queue's URL, which must not bypass the gateway.
+      const input = Input?.replaceAll(this.gateway.moto, this.gateway.endpoint);
+      await this.#invokeTarget(Arn, input === undefined ? event : JSON.parse(input));
     }
   }
 
@@ -165,12 +167,19 @@ export class DeployedStack implements AsyncDisposable {
         QueueUrl,
         MaxNumberOfMessages: Math.min(BatchSize, 10),
         MessageSystemAttributeNames: ['All'],
+        MessageAttributeNames: ['All'],
       });
       if (Messages.length === 0) return;
-      const Records = Messages.map(({ MessageId, Body, Attributes }) => ({
+      const Records = Messages.map(({ MessageId, Body, Attributes, MessageAttributes = {} }) => ({
         messageId: MessageId,
         body: Body,
         attributes: Attributes,
+        messageAttributes: Object.fromEntries(
+          Object.entries(MessageAttributes).map(([name, { StringValue, DataType }]) => [
+            name,
+            { stringValue: StringValue, dataType: DataType },
+          ]),
+        ),
         eventSourceARN: EventSourceArn,
       }));
       const response = await fn.invoke<SQSBatchResponse>({ Records });

@@ -6,6 +6,7 @@ import { group } from '../../../lib/group/index.ts';
 import { Holdfast } from '../../../lib/index.ts';
 import { ClientClock } from '../../../lib/testing/client-clock.ts';
 import type { DeployedStack } from './deployed-stack.ts';
+import { sendMessages } from './outbox-scenario.ts';
 import { settlePayments } from './payments-scenario.ts';
 
 /** Makes every function of `app/fleet.ts` do its work, and every type of event arrive. */
@@ -43,6 +44,7 @@ export async function runSplit(stacks: DeployedStack): Promise<void> {
   await stacks.function('client').invoke({});
   await untilEvents(stacks, 'leader.changed boss', 'config.changed limits', 'group.member-left');
   await abortRollout(stacks, table, stacks.nameOf('CloudWatch::Alarm', 'Errors'));
+  await sendMessages(stacks, table);
   // The client has also released a lock, and joined groups.
   assert.doesNotMatch(stacks.function('subscriber').log, /lock\.released|member-joined/);
   assert.doesNotMatch(stacks.function('HoldfastFanOut').log, /time of deployment is unknown/);

@@ -1,6 +1,8 @@
 /** What the stack, its functions and the checks must agree on. */
 
 export const NAMESPACE = 'verify';
+/** The outbox whose messages the recipient gets. */
+export const MESSAGES = 'messages';
 /** The document whose rollout the stack's alarm aborts. */
 export const GUARDED = 'guarded';
 /** The documents whose alarms are always on, by the type of that alarm. */
@@ -42,7 +44,7 @@ export function revisionName(name: string, revision: number): string {
   return `${name}@${revision}`;
 }
 
-/** Key of the row in which the subscriber notes an event. */
+/** Key of the row in which the subscriber notes an event, or the recipient a message. */
 export function receivedKey(type: string, name: string): { id: { S: string } } {
   return { id: { S: `${type} ${name}` } };
 }

@@ -1,8 +1,10 @@
+import type { Context, SQSEvent } from 'aws-lambda';
 import { Holdfast } from 'holdfast';
 import { config } from 'holdfast/config';
 import { type BusEvent, onChanges } from 'holdfast/functions';
 import { group } from 'holdfast/group';
 import { names } from 'holdfast/naming';
+import { consumeOnce } from 'holdfast/sqs';
 
 /** moto is slow, and serves one request at a time. */
 const requestTimeoutMs = 5_000;
@@ -27,4 +29,10 @@ export async function follower(event: BusEvent): Promise<void> {
     },
     'group.member-left': ({ member, cause }) => console.log(`${member} has ${cause}`),
   })(event);
+}
+
+export async function mailer(event: SQSEvent, context: Context) {
+  await using holdfast = new Holdfast({ requestTimeoutMs });
+  const mail = consumeOnce(holdfast, 'mail', (message) => console.log(`mailed ${message}`));
+  return await holdfast.handler(mail)(event, context);
 }

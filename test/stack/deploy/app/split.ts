@@ -1,5 +1,5 @@
 /**
- * An application whose table is in one stack, and whose functions, alarm and topic in another. It
+ * An application whose table is in one stack, and whose functions, outbox, alarm and topic in another. It
  * sends only some types of events.
  */
 import { App, Duration, RemovalPolicy, Stack } from 'aws-cdk-lib';
@@ -27,6 +27,9 @@ function createFunction(handler: string): NodejsFunction {
 const client = createFunction('client');
 coordination.connect(client, { namespace: 'fleet' });
 coordination.subscribe(createFunction('subscriber'));
+const mailer = createFunction('mailer');
+coordination.connect(mailer, { namespace: 'fleet' });
+coordination.addOutbox('mails', { handler: mailer, namespace: 'fleet' });
 const alarm = client
   .metricErrors()
   .createAlarm(service, 'Errors', { threshold: 1, evaluationPeriods: 1 });

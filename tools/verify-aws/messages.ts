@@ -1,0 +1,49 @@
+/** Checks both ways from an outbox to its consumer: the table's stream, and the sweep. */
+import { outbox, type SendOptions } from '../../lib/api/outbox.ts';
+import { GRACE_MS } from '../../lib/extras/outbox/relay.ts';
+import { transactions } from '../../lib/transaction/index.ts';
+import { broken, excusable, type Finding, holds } from '../admin/verify/finding.ts';
+import { MESSAGES } from './app/names.ts';
+import type { Deployment } from './deployment.ts';
+
+/** Longer than the time between two sweeps, so that a sweep could send the message too early. */
+const DELAY_MS = { aws: 90_000, emulator: 20_000 };
+/** A sweep should follow within a minute. After a fault, so should the next. */
+const LATE_MS_MAX = 180_000;
+/** How far the sweep and a new process may differ about the age of a message. */
+const CLOCK_ERROR_MS = 3_000;
+
+const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;
+
+/**
+ * A sweep leaves a young message alone, so only the stream can bring one that quickly. Sends several
+ * messages, because a new event source mapping takes minutes to start.
+ */
+export async function checkMessageAtOnce(deployment: Deployment): Promise<Finding> {
+  let tookMs = 0;
+  await deployment.until('a message that the stream brings', async () => {
+    tookMs = await timeMessage(deployment, {});
+    return tookMs < GRACE_MS - CLOCK_ERROR_MS;
+  });
+  return holds(`a message reached its consumer ${seconds(tookMs)} after its transaction began`);
+}
+
+export async function checkMessageLater(deployment: Deployment): Promise<Finding> {
+  const afterMs = deployment.isEmulated ? DELAY_MS.emulator : DELAY_MS.aws;
+  const lateMs = (await timeMessage(deployment, { afterMs })) - afterMs;
+  const arrival = `a message with a delay of ${seconds(afterMs)} reached its consumer`;
+  if (lateMs < 0) return broken(`${arrival} ${seconds(-lateMs)} too early`);
+  const detail = `${arrival} ${seconds(lateMs)} after its time`;
+  return lateMs > LATE_MS_MAX ? excusable(detail, lateMs - LATE_MS_MAX) : holds(detail);
+}
+
+/** Returns the time from the start of a transaction until the consumer has its message's id. */
+async function timeMessage(deployment: Deployment, options: SendOptions): Promise<number> {
+  await using holdfast = deployment.open();
+  const beganMs = deployment.ageMs;
+  const { value: id } = await transactions(holdfast, { tables: {} }).transact((tx) =>
+    outbox(holdfast, MESSAGES).send(tx, 'hello', options),
+  );
+  await deployment.until('a message', () => deployment.hasReceived('message', id));
+  return deployment.ageMs - beganMs;
+}
