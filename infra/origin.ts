@@ -59,7 +59,7 @@ export function filterByOrigin(rule: Rule, sender: Sender, options: PatternOptio
     rule.node.addValidation({ validate: () => (mayMeanOthers(table, options) ? [problem] : []) });
   };
   if (isShared(eventBus)) filter();
-  else ON_SHARING.set(eventBus, [...(ON_SHARING.get(eventBus) ?? []), filter]);
+  else ON_SHARING.getOrInsert(eventBus, []).push(filter);
 }
 
 /** True if the namespaces may be those of other tables, to which the filter would make a rule deaf. */

@@ -35,7 +35,7 @@ export function firstStarts(latest: readonly Change[], eventTypes: EventTypes): 
     const isRollout = change.kind === 'config' && change.isRollingOut && watchesRollouts;
     if (!isJoin && !isRollout) continue;
     const key = JSON.stringify(watchedAfter(change));
-    if (!starts.has(key)) starts.set(key, change);
+    starts.getOrInsert(key, change);
   }
   return [...starts.values()];
 }

@@ -73,16 +73,13 @@ async function serveAll(
  */
 function beginInvocation(context: InvocationContext): (namespace: string) => Runtime {
   const begun = new Map<string, Runtime>();
-  return (namespace) => {
-    const known = begun.get(namespace);
-    if (known !== undefined) return known;
-    const holdfast = instances.get(namespace) ?? new Holdfast({ table, namespace, mode: 'lambda' });
-    instances.set(namespace, holdfast);
-    holdfast.beginInvocation(context);
-    const runtime = runtimeOf(holdfast);
-    begun.set(namespace, runtime);
-    return runtime;
-  };
+  return (namespace) =>
+    begun.getOrInsertComputed(namespace, () => {
+      const create = () => new Holdfast({ table, namespace, mode: 'lambda' });
+      const holdfast = instances.getOrInsertComputed(namespace, create);
+      holdfast.beginInvocation(context);
+      return runtimeOf(holdfast);
+    });
 }
 
 function measure(counts: Readonly<Record<string, number>>): void {

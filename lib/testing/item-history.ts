@@ -36,11 +36,10 @@ export class ItemHistory {
   readonly record = ({ table, key, before, after }: ItemChange): void => {
     const address = { table, key };
     const name = this.#nameOf(address);
-    const past = this.#items.get(name) ?? {
+    const past = this.#items.getOrInsertComputed(name, () => ({
       address,
       images: [{ sinceMs: Number.NEGATIVE_INFINITY, item: before }],
-    };
-    this.#items.set(name, past);
+    }));
     past.images.push({ sinceMs: this.#clock.monotonicMs(), item: after });
     if (past.images.length > this.#versionsMax) past.images.shift();
   };

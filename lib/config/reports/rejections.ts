@@ -52,13 +52,10 @@ const NO_SCHEMA: SchemaTag = { schemas: 0, invocation: undefined };
 export function tagSchema(runtime: Runtime, schema: object | undefined): SchemaTag {
   if (schema === undefined) return NO_SCHEMA;
   const known = schemasOf(runtime);
-  let tag = known.tags.get(schema);
-  if (tag === undefined) {
+  return known.tags.getOrInsertComputed(schema, () => {
     known.count += 1;
-    tag = momentOf(runtime);
-    known.tags.set(schema, tag);
-  }
-  return tag;
+    return momentOf(runtime);
+  });
 }
 
 /** The rejections by the readers of one document in one instance. */

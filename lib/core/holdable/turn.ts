@@ -1,6 +1,7 @@
 /**
- * A process has one place in a row's queue. So that its callers wait no longer than those of other
- * processes, a grant from the table serves all of them that wait by then, before its units go back.
+ * A process has one place in a row's queue, however many of its callers wait. If each grant served
+ * one caller, the tenth would wait through ten rounds of that queue. So a grant begins a *turn*: it
+ * serves all local callers that are waiting by then, before its units go back.
  */
 
 /** A burst of callers keeps other processes waiting for this long. */

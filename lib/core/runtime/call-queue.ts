@@ -2,8 +2,8 @@ import { SILENCE } from '../request/retry-loop.ts';
 import type { Failure } from '../table/engine.ts';
 import { errorOf, failureOf } from '../table/failure.ts';
 import { raceAbort } from '../util/abort.ts';
+import { Deque } from '../util/deque.ts';
 import { isHoldfastError } from '../util/errors.ts';
-import { Fifo } from '../util/fifo.ts';
 import type { Runtime } from './runtime.ts';
 
 export interface Caller {
@@ -34,7 +34,7 @@ export class CallQueue {
   protected readonly runtime: Runtime;
   readonly #name: string;
   /** For each waiting caller, the function that starts its work. */
-  readonly #waiting = new Fifo<() => void>();
+  readonly #waiting = new Deque<() => void>();
   #vacancies: number;
   #outage: Outage | undefined;
 

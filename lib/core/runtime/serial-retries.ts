@@ -23,11 +23,10 @@ export async function retrySerially<Result>(
   attempt: () => Promise<Result>,
 ): Promise<Result> {
   const all = runtime.shared('serial retries', () => new Map<string, RowRetries>());
-  const retries = all.get(row) ?? {
+  const retries = all.getOrInsertComputed(row, () => ({
     calls: new CallQueue(runtime, row),
     callers: 0,
-  };
-  all.set(row, retries);
+  }));
   retries.callers += 1;
   const caller = { signal, outageMaxMs: OUTAGE_MAX_MS.try };
   let started: Promise<Result> | undefined;

@@ -112,6 +112,6 @@ function numberBytes(text: string): number {
   return pairs + (text.startsWith('-') ? 2 : 1);
 }
 
-function sum<Member>(members: readonly Member[], bytesOf: (member: Member) => number): number {
-  return members.reduce((bytes, member) => bytes + bytesOf(member), 0);
+export function sum<Member>(members: readonly Member[], of: (member: Member) => number): number {
+  return members.reduce((total, member) => total + of(member), 0);
 }

@@ -32,7 +32,7 @@ export class IdleCache<Value> {
     return entry?.value;
   }
 
-  getOrCreate(key: string, create: () => Value): Value {
+  getOrInsertComputed(key: string, create: () => Value): Value {
     const known = this.get(key);
     if (known !== undefined) return known;
     const value = create();

@@ -17,16 +17,11 @@ export class SlidingMaximum {
   }
 
   maximum(nowMs: number): number | undefined {
-    while (this.#entries.length > 0 && this.#isOld(nowMs)) this.#entries.shift();
+    while ((this.#entries[0]?.atMs ?? Infinity) < nowMs - this.#windowMs) this.#entries.shift();
     return this.#entries[0]?.value;
   }
 
   clear(): void {
     this.#entries.length = 0;
-  }
-
-  #isOld(nowMs: number): boolean {
-    const first = this.#entries[0];
-    return first !== undefined && first.atMs < nowMs - this.#windowMs;
   }
 }

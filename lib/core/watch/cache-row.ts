@@ -109,9 +109,6 @@ export class CacheRow<Content> {
 const INFLATED = new WeakMap<Uint8Array, unknown>();
 
 function inflate(bytes: Uint8Array): unknown {
-  if (!INFLATED.has(bytes)) {
-    const text = gunzipSync(bytes, { maxOutputLength: INFLATED_BYTES_MAX }).toString();
-    INFLATED.set(bytes, JSON.parse(text));
-  }
-  return INFLATED.get(bytes);
+  const unzip = () => gunzipSync(bytes, { maxOutputLength: INFLATED_BYTES_MAX }).toString();
+  return INFLATED.getOrInsertComputed(bytes, () => JSON.parse(unzip()));
 }

@@ -1,4 +1,4 @@
-import { Fifo } from '../../core/util/fifo.ts';
+import { Deque } from '../../core/util/deque.ts';
 
 /**
  * A queue that serves its lanes in rotation, while each lane keeps its order. With lanes `a` and
@@ -6,9 +6,9 @@ import { Fifo } from '../../core/util/fifo.ts';
  * {@link first}.
  */
 export class RoundRobinQueue<Item extends { readonly lane: object }> implements Iterable<Item> {
-  readonly #lanes = new Map<object, Fifo<Item>>();
+  readonly #lanes = new Map<object, Deque<Item>>();
   /** The lanes that have items, with the next to be served first. */
-  readonly #rotation = new Fifo<Fifo<Item>>();
+  readonly #rotation = new Deque<Deque<Item>>();
   #size = 0;
 
   get size(): number {
@@ -20,8 +20,7 @@ export class RoundRobinQueue<Item extends { readonly lane: object }> implements 
   }
 
   add(item: Item): void {
-    const lane = this.#lanes.get(item.lane) ?? new Fifo<Item>();
-    this.#lanes.set(item.lane, lane);
+    const lane = this.#lanes.getOrInsertComputed(item.lane, () => new Deque<Item>());
     this.#rotation.add(lane);
     lane.add(item);
     this.#size += 1;

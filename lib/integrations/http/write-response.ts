@@ -44,7 +44,7 @@ function listCookies(headers: readonly Header[]): { 'set-cookie'?: string[] } {
 function listByName(headers: readonly Header[]): [string, string[]][] {
   const lists = new Map<string, string[]>();
   for (const [name, value] of withoutCookies(headers)) {
-    lists.set(name, [...(lists.get(name) ?? []), value]);
+    lists.getOrInsert(name, []).push(value);
   }
   return [...lists];
 }

@@ -212,10 +212,8 @@ export class HoldfastProvider implements Provider {
   }
 
   #evaluatorOf(all: HoldfastFlags): FlagEvaluator | undefined {
-    if (this.#createEvaluator === undefined) return undefined;
-    const evaluator = this.#evaluators.get(all) ?? createFrom(all, this.#createEvaluator);
-    this.#evaluators.set(all, evaluator);
-    return evaluator;
+    const create = this.#createEvaluator;
+    return create && this.#evaluators.getOrInsertComputed(all, () => createFrom(all, create));
   }
 
   #member(

@@ -46,7 +46,7 @@ export function reportCollections(
   for (const { table, key } of collections) {
     // The estimate is in whole gigabytes, and a local table is smaller.
     const metrics = { ItemCollectionKey: key, SizeEstimateRangeGB: [0, 1] };
-    tables.set(table, [...(tables.get(table) ?? []), metrics]);
+    tables.getOrInsert(table, []).push(metrics);
   }
   return Object.fromEntries(tables);
 }

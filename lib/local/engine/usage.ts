@@ -38,8 +38,8 @@ export class LocalUsage {
     const minute = Math.floor(this.#clock.wallMs() / MINUTE_MS);
     for (const { TableName, CapacityUnits } of [consumed].flat() as unknown as Consumed) {
       const key = keyOf(metric, TableName);
-      const units = this.#units.get(key) ?? new Map<number, number>();
-      this.#units.set(key, units.set(minute, (units.get(minute) ?? 0) + CapacityUnits));
+      const units = this.#units.getOrInsert(key, new Map());
+      units.set(minute, (units.get(minute) ?? 0) + CapacityUnits);
       const [oldest = minute] = units.keys();
       if (oldest <= minute - MINUTES_MAX) units.delete(oldest);
     }

@@ -26,9 +26,7 @@ export class LocalShards {
       () => new IdleCache<LocalShards>(IDLE_MAX, ({ isIdle }) => isIdle),
     );
     const key = JSON.stringify([name, layout.permits, layout.shards]);
-    const found = all.get(key) ?? new LocalShards(new ShardSet(holds, name, layout));
-    all.set(key, found);
-    return found;
+    return all.getOrInsertComputed(key, () => new LocalShards(new ShardSet(holds, name, layout)));
   }
 
   private constructor(rows: ShardSet) {

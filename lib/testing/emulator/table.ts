@@ -67,11 +67,10 @@ export class Table {
   }
 
   set({ partition, sort }: Place, row: Row): void {
-    let found = this.#partitions.get(partition);
-    if (found === undefined) {
-      found = { rows: new Map(), order: undefined };
-      this.#partitions.set(partition, found);
-    }
+    const found = this.#partitions.getOrInsertComputed(partition, () => ({
+      rows: new Map(),
+      order: undefined,
+    }));
     if (!found.rows.has(sort)) found.order = undefined;
     found.rows.set(sort, row);
   }

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Attributes } from '../../core/table/attribute.ts';
+import { type Attributes, sum } from '../../core/table/attribute.ts';
 import type {
   BatchGet,
   BatchGetResult,
@@ -429,8 +429,4 @@ function checkItems(items: readonly { readonly table: Table; readonly place: Pla
 function checkTransactionSize(bytes: number): void {
   if (bytes <= TRANSACTION_BYTES_MAX) return;
   throw new InvalidRequest('Transaction request size exceeded the limit of 4 MB');
-}
-
-function sum<Member>(members: readonly Member[], of: (member: Member) => number): number {
-  return members.reduce((total, member) => total + of(member), 0);
 }

@@ -16,8 +16,7 @@ export async function besideCopies<Commit>(
   commit: () => Promise<Commit>,
 ): Promise<Commit> {
   const open = runtime.shared('open keys of transactions', () => new Map<string, Set<Marker>>());
-  const copies = open.get(key) ?? new Set();
-  open.set(key, copies.add(marker));
+  const copies = open.getOrInsert(key, new Set()).add(marker);
   try {
     const committed = await commit();
     for (const copy of copies) copy.noteOutdated();

@@ -116,7 +116,7 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
 
 /**
  * Settles until the clock has taken a full iteration of the event loop. All clocks of a process
- * share the count between such turns, and a turn lets a transaction commit before its timer.
+ * share the count between such iterations, and one lets a transaction commit before its timer.
  * Without this, a run would depend on the runs before it, and its seed would not replay it.
  */
 async function alignIterations(clock: VirtualClock): Promise<void> {

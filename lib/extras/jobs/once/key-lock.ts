@@ -47,8 +47,8 @@ export class KeyLock {
   }
 
   /**
-   * Runs `body` under the lock, or waits for the lock's holder, until `conclude` returns a value.
-   * That holder has often done the work, so a wait doesn't end with the lock.
+   * Runs `body` under the lock, or waits for the lock's holder, until `conclude` returns a value. A
+   * waiter doesn't queue for the lock: the holder usually stores a result, which `conclude` finds.
    */
   async repeat<Value, End>(
     body: Body<Value>,
@@ -61,7 +61,7 @@ export class KeyLock {
       const run = (hold: Hold) => body(hold, liftTimeLimit);
       const attempting = this.#runner.tryRun({ leaseMs }, run, call.signal);
       const attempt = await attempting;
-      // A result refuses the attempt without a holder, and the caller's next read shows that result.
+      // `busy` without a holder means that a stored result keeps the lock. `conclude` reads it.
       if (attempt.kind === 'busy' && attempt.holder !== undefined) {
         onWait(attempt.holder.label);
         await this.#runner.waitFor(attempt.holder.token, firstPollMs);

@@ -1,13 +1,14 @@
 /**
- * The first run of a key can store its success in the lock's row, with the write that releases the
- * lock. That *seals* the row: it has no holder and no free unit, so DynamoDB refuses every take.
+ * Storing a result and releasing the lock would take two writes. So the first run of a key stores
+ * its success in the lock's row, with the write that releases the lock. That *seals* the row: it
+ * has no holder and no free unit, so DynamoDB refuses every take.
  *
  * - While a row has a seal, that is the key's result. Otherwise the result's row has it.
  * - A seal is never moved or replaced. Once it has expired, or is to be forgotten, one write breaks
  *   it, and later runs use the result's row.
  *
- * So no result is ever on its way between the rows, and they may be read in any order. This file has
- * the rules and the statements, and `key-store.ts` sends them.
+ * So no result is ever on its way between the rows, and they may be read in any order. This file
+ * has the rules and the statements, and `key-store.ts` sends them.
  */
 import type { Hold } from '../../../core/hold/hold.ts';
 import { HELD, wasCreatedWith } from '../../../core/hold/row/rows.ts';
@@ -26,17 +27,18 @@ export const SEALED = 'sealed';
  * is billed for the whole row. At this size, that evens out if one call in nine is a duplicate.
  */
 const BYTES_MAX = 7 * 1_024;
-/** Callers that have waited for the run must get its result before a newcomer can erase that. */
+/** A new caller erases an expired seal. Waiting callers need this long to read the result first. */
 const KEEP_MS_MIN = 10_000;
 
 /** True if a run that has found no earlier result may store its own as a seal. */
 export function maySeal({ grant, token, state }: Hold, own: Result, keepMs: number): boolean {
   if (own.state !== 'succeeded' || keepMs < KEEP_MS_MIN) return false;
-  // A stuck run has stored an error, which would come back after the seal.
+  // A stuck run has an error in the result's row, which would reappear once the seal is broken.
   if (grant.isStuck) return false;
   // Calls that the function has left running still need the lock.
   if (state.callback?.isExtended) return false;
-  // Any other run may have a predecessor that is still running, and will write the result's row.
+  // Only the run that created the lock's row is surely the first. A later run may follow one that
+  // lost the lock but still runs, and that will write the result's row behind the seal.
   if (!wasCreatedWith(grant.firstRow, token)) return false;
   const { outcome } = own;
   const text = outcome.kind === 'returned' ? (outcome.exact ?? outcome.json) : outcome.message;
@@ -71,8 +73,8 @@ export function releaseWithSeal(
   return updateOf(lock, SEAL, { '#held': HELD + id }, values);
 }
 
-/** Returns the result in a lock's row. */
-export function findSeal(lock: Attributes | undefined): Result | undefined {
+/** Returns the result in a lock's row. Only `KeyStore` reads the mark `isSealed`. */
+export function findSeal(lock: Attributes | undefined): (Result & { isSealed: true }) | undefined {
   const sealed = lock?.[SEALED];
   return sealed && 'M' in sealed ? { ...resultOf(sealed.M), isSealed: true } : undefined;
 }

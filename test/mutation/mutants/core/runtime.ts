@@ -19,8 +19,8 @@ export const RUNTIME_MUTANTS = [
     name: 'retries-all-at-once',
     realBug: 'the callers of one process keep running into each other',
     file: 'lib/core/runtime/serial-retries.ts',
-    find: 'all.set(row, retries);',
-    replace: '',
+    find: 'all.getOrInsertComputed(row,',
+    replace: 'new Map<string, RowRetries>().getOrInsertComputed(row,',
   },
   {
     name: 'instance-of-one-copy',

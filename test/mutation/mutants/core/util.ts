@@ -5,8 +5,8 @@ export const UTIL_MUTANTS = [
     name: 'listener-for-every-call',
     realBug: 'one signal on eleven calls makes Node warn about a leak',
     file: 'lib/core/util/abort.ts',
-    find: 'SUBSCRIBERS.get(signal) ?? ',
-    replace: '',
+    find: 'SUBSCRIBERS.getOrInsertComputed(signal, createSubscribers)',
+    replace: 'createSubscribers()',
   },
   {
     name: 'heartbeat-keeps-process-alive',
@@ -33,8 +33,8 @@ export const UTIL_MUTANTS = [
     name: 'each-task-warns',
     realBug: 'one outage prints a warning for each document',
     file: 'lib/core/util/failure-monitor.ts',
-    find: 'PERIODS.set(this.#owner, periods',
-    replace: 'new Map().set(this.#owner, periods',
+    find: 'PERIODS.getOrInsertComputed(this.#owner, () => new Map())',
+    replace: 'new Map<string, Period>()',
   },
   {
     name: 'freeze-counts-as-failing',

@@ -119,8 +119,8 @@ export const FUNCTIONS_FANOUT_MUTANTS = [
     name: 'start-retried-from-the-last-join',
     realBug: 'the last joiner leaves before the retry, and the sentinel never hears of the others',
     file: 'functions/fanout/starts.ts',
-    find: 'if (!starts.has(key)) starts.set',
-    replace: 'starts.set',
+    find: 'starts.getOrInsert(',
+    replace: 'starts.set(',
   },
   {
     name: 'history-announced',

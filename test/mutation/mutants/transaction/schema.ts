@@ -54,7 +54,7 @@ export const TRANSACTION_SCHEMA_MUTANTS = [
     name: 'schema-draws-defaults-again',
     realBug: 'a write stores another random default than the read has shown',
     file: 'lib/transaction/schema/checked-run.ts',
-    find: 'filled.set(name, [...earlier, { from, to }]);',
+    find: 'earlier.push({ from, to });',
     replace: '',
   },
   {

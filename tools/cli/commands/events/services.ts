@@ -84,9 +84,7 @@ export async function openServices(
       }
     },
     requireBus(name) {
-      const checking = checked.get(name) ?? checkBus(bridge, name, warn);
-      checked.set(name, checking);
-      return checking;
+      return checked.getOrInsertComputed(name, () => checkBus(bridge, name, warn));
     },
     async putEvents(entries) {
       const { Entries = [] } = await bridge.putEvents({ Entries: [...entries] });

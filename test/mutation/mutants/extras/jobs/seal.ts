@@ -103,7 +103,7 @@ export const JOBS_SEAL_MUTANTS = [
     name: 'expired-seal-looks-new',
     realBug: 'a caller gets the expired result that an earlier caller has read',
     file: 'lib/extras/jobs/once/once-call.ts',
-    find: '(newest?.isSealed ? newest.token : 0)',
+    find: '(store.keepsLock(newest) ? newest.token : 0)',
     replace: '0',
   },
   {
@@ -124,7 +124,7 @@ export const JOBS_SEAL_MUTANTS = [
     name: 'cancel-waits-for-a-sealed-lock',
     realBug: 'cancel() tries the lock of a finished key until its timeout',
     file: 'lib/extras/jobs/once/cancel.ts',
-    find: "result?.isSealed ? 'too-late' : undefined",
+    find: "this.#store.keepsLock(result) ? 'too-late' : undefined",
     replace: 'undefined',
   },
   {
