@@ -122,6 +122,15 @@ class QuickWeakMap<Key extends object, Value> {
     return this;
   }
 
+  getOrInsert(key: Key, value: Value): Value {
+    return this.getOrInsertComputed(key, () => value);
+  }
+
+  getOrInsertComputed(key: Key, create: (key: Key) => Value): Value {
+    if (!this.has(key)) this.set(key, create(key));
+    return this.get(key) as Value;
+  }
+
   delete(key: Key): boolean {
     return this.has(key) && delete (key as Record<symbol, Value>)[this.#name];
   }
