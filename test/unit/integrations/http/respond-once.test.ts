@@ -1,3 +1,5 @@
+import { IncomingMessage, ServerResponse } from 'node:http';
+import { Socket } from 'node:net';
 import { describe, expect, expectTypeOf, test } from 'vitest';
 import { type OnceHold, once, onceControl } from '../../../../lib/api/once.ts';
 import { type HttpResult, respondOnce } from '../../../../lib/integrations/http/index.ts';
@@ -68,8 +70,8 @@ describe('respondOnce', () => {
   });
 
   test.each<[string, () => unknown]>([
-    ['nothing', () => undefined],
-    ['data without a status', () => ({ id: 7 })],
+    ['an error', () => new Error('down')],
+    ['a 502 under another name', () => ({ status: 502 })],
     ['a status that is none', () => ({ statusCode: 0 })],
   ])('throws if the work returns %s, and lets the retry run', async (_, work) => {
     const { send } = setUp('respondOnce');
@@ -84,6 +86,37 @@ describe('respondOnce', () => {
     const { send } = setUp('respondOnce');
     await expect(send(postRequest('k'), work as never)).rejects.toMatchObject({ argument: 'work' });
     expect((await send(postRequest('k'), mustNotRun)).status).toBe(500);
+  });
+
+  guarantee(
+    'neither repeats work that returns no status, nor says that it was carried out',
+    { without: 'http-forgotten-return-runs-again' },
+    async (library) => {
+      const { send } = setUp('respondOnce', library);
+      const results = [undefined, true, { id: 7 }, { status: 201 }, { status: 'succeeded' }];
+      const retries: string[] = [];
+      for (const [index, result] of results.entries()) {
+        const first = send(postRequest(`k${index}`), () => result as never);
+        await expect(first).rejects.toMatchObject({ argument: 'work' });
+        retries.push(await (await send(postRequest(`k${index}`), counting())).text());
+      }
+      return retries.every((text) => text.includes('may have had an effect'));
+    },
+  );
+
+  test.each([
+    { before: 200, set: 502, retry: 201 },
+    { before: 200, set: 201, retry: 500 },
+    { before: 404, set: 404, retry: 500 },
+  ])('answers $retry after work that has only set $set on a res with $before', async (statuses) => {
+    const { send } = setUp('respondOnce');
+    const res = new ServerResponse(new IncomingMessage(new Socket()));
+    res.statusCode = statuses.before;
+    const req = { method: 'POST', originalUrl: '/pay', headers: { 'idempotency-key': 'k' } };
+    // As with `res.status(502).sendFile(page)`, which sends its headers later.
+    const work = () => void Object.assign(res, { statusCode: statuses.set });
+    await expect(send({ ...req, res }, work as never)).rejects.toMatchObject({ argument: 'work' });
+    expect((await send(req, counting())).statusCode).toBe(statuses.retry);
   });
 
   guarantee(

@@ -75,6 +75,8 @@ interface Result {
   readonly status: number | undefined;
   readonly body: keyof typeof BODIES;
   readonly asksAgain: boolean;
+  /** True if the work has returned nothing, and so may have succeeded. */
+  readonly isMissing?: boolean;
 }
 
 const fieldsOf = (asksAgain: boolean) => (asksAgain ? { 'Retry-After': '1' } : {});
@@ -115,10 +117,15 @@ const WITHOUT_STATUS = fc
     () => new Error('down'),
     Response.error,
   )
-  .map((build): Result => ({ build, status: undefined, body: 'sendable', asksAgain: false }));
+  .map((build): Result => {
+    const isMissing = !build();
+    return { build, status: undefined, body: 'sendable', asksAgain: false, isMissing };
+  });
 
 /** Says what the first request and its retry get: a status, an error's name, or `runs`. */
-function predict(way: Way, { status, body, asksAgain }: Result): unknown[] {
+function predict(way: Way, { status, body, asksAgain, isMissing }: Result): unknown[] {
+  const unsendable = ['InvalidArgumentError', way === 'respondOnce' ? 500 : 'runs'];
+  if (isMissing) return unsendable;
   if (status === undefined) return ['InvalidArgumentError', 'runs'];
   if (status >= 400) {
     const isPassing = status >= 500 || asksAgain || [409, 423, 425].includes(status);
@@ -126,7 +133,7 @@ function predict(way: Way, { status, body, asksAgain }: Result): unknown[] {
   }
   if (body === 'sendable') return [status, status];
   if (body === 'failing') return ['RangeError', 'runs'];
-  return ['InvalidArgumentError', way === 'respondOnce' ? 500 : 'runs'];
+  return unsendable;
 }
 
 /** Returns a function that creates a new caller, whose requests return a status or an error's name. */
