@@ -1,6 +1,7 @@
 /** The answers of `holdfast/http` as clients get them through real frameworks. */
 import { once } from 'node:events';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, connect } from 'node:net';
+import { text as readText } from 'node:stream/consumers';
 import { Router } from '@aws-lambda-powertools/event-handler/http';
 import type { Context } from 'aws-lambda';
 import express from 'express';
@@ -227,6 +228,25 @@ test('Express sends text as text, and refuses a body that no parser has read', a
     client({ method: 'POST', headers: { 'idempotency-key': 'k' }, body }, '/pay');
   expect((await send(null)).headers.get('content-type')).toBe('text/plain; charset=utf-8');
   expect(await (await send('a')).text()).toContain('no parser has put its body into req.body');
+});
+
+test('Express needs no parser for a chunked request without data', async () => {
+  const { respond } = open('respondOnce');
+  const app = express().post('/pay', async (req, res) => {
+    const answering = respond(req, () => ({ statusCode: 201 }), 'ada');
+    res.sendStatus((await answering.catch(() => ({ statusCode: 415 }))).statusCode);
+  });
+  const server = app.listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  onTestFinished(() => server.close().closeAllConnections());
+  // By hand, because `fetch` sends an empty stream with a length. One connection serves all three.
+  const socket = connect((server.address() as AddressInfo).port, '127.0.0.1');
+  const head = 'POST /pay HTTP/1.1\r\nHost: a\r\nIdempotency-Key: k\r\nTransfer-Encoding: chunked';
+  const upload = `100000\r\n${'x'.repeat(0x100000)}\r\n`;
+  socket.write(`${head}\r\n\r\n0\r\n\r\n`);
+  socket.write(`${head}\r\n\r\n${upload}0\r\n\r\n`);
+  socket.write(`${head}\r\nConnection: close\r\n\r\n0\r\n\r\n`);
+  expect((await readText(socket)).match(/(?<=HTTP\/1.1 )\d+/g)).toEqual(['201', '415', '201']);
 });
 
 test.each([
