@@ -6,7 +6,7 @@ let collect: (() => void) | undefined;
 
 /** Frees all that nothing refers to, so that a `WeakRef` shows what is still in memory. */
 export async function collectGarbage(): Promise<void> {
-  // A `WeakRef` keeps its target until the end of the turn in which it was used.
+  // A `WeakRef` keeps its target until the end of the job in which it was used.
   await yieldToEventLoop();
   collectNow();
 }

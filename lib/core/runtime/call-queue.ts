@@ -96,9 +96,7 @@ export class CallQueue {
     let ready: Promise<void> | undefined;
     if (this.#vacancies > 0) this.#vacancies -= 1;
     else {
-      ready = new Promise((resolve) => {
-        start = resolve;
-      });
+      ({ promise: ready, resolve: start } = Promise.withResolvers<void>());
       this.#waiting.add(start);
     }
     let hasEnded = false;

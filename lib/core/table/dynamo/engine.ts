@@ -1,12 +1,24 @@
 import type {
+  BatchGetItemInput,
+  BatchGetItemOutput,
+  TransactGetItemsInput,
+  TransactGetItemsOutput,
+  TransactWriteItem,
+  TransactWriteItemsInput,
+  TransactWriteItemsOutput,
+} from '@aws-sdk/client-dynamodb';
+import { type Attributes, textOfAttributes } from '../attribute.ts';
+import type {
   BatchGet,
   BatchGetResult,
   CallOptions,
   CancellationReason,
   Engine,
+  Failure,
   Get,
   GetResult,
   ItemAddress,
+  ItemReadResult,
   Query,
   QueryResult,
   Statement,
@@ -16,9 +28,11 @@ import type {
   WriteStatement,
 } from '../engine.ts';
 import type { SocketPool } from '../socket-pool.ts';
+import { reasonsOf } from './cancellation.ts';
 import type { ConnectionOptions, DynamoConnection } from './connection.ts';
+import { failureOfRead, outcomeOfError, TABLE_SEPARATOR } from './errors.ts';
 import { DynamoItemEngine, notSent } from './item-engine.ts';
-import { batchGet, transactGet, transactWrite } from './multi-item.ts';
+import { placeholders, rawOf, shownItem } from './items.ts';
 import { query } from './query.ts';
 
 /**
@@ -55,7 +69,31 @@ export class DynamoEngine implements Engine {
 
   async batchGet(request: BatchGet, { signal }: CallOptions = {}): Promise<BatchGetResult> {
     if (signal?.aborted === true) return notSent(signal);
-    return batchGet(this.#connection, request, signal);
+    const { table, keys, consistent } = request;
+    const input: BatchGetItemInput = {
+      ...this.#connection.measured(),
+      RequestItems: { [table]: { Keys: keys.map(rawOf), ConsistentRead: consistent } },
+    };
+    const exchange = { operation: 'batch-get', table, input } as const;
+    const result = await this.#connection.exchange<BatchGetItemOutput>(exchange, signal);
+    const { dateMs } = result;
+    if (result.kind === 'error') {
+      return { kind: 'failed', failure: failureOfRead({ ...result, table }), dateMs };
+    }
+    const { Responses = {}, UnprocessedKeys = {} } = result.output;
+    const found = new Map(
+      Responses[table]?.map((item) => [keyText(item as Attributes, keys[0]), item]),
+    );
+    const unread = new Set(
+      UnprocessedKeys[table]?.Keys?.map((key) => textOfAttributes(key as Attributes)),
+    );
+    const items = keys.map((key): ItemReadResult => {
+      const text = textOfAttributes(key);
+      const item = found.get(text);
+      if (item !== undefined) return { kind: 'found', item: item as Attributes };
+      return unread.has(text) ? { kind: 'failed', failure: OVER_CAPACITY } : { kind: 'missing' };
+    });
+    return { kind: 'read', items, dateMs };
   }
 
   query(request: Query, { signal }: CallOptions = {}): Promise<QueryResult> {
@@ -67,9 +105,29 @@ export class DynamoEngine implements Engine {
     { token, signal }: CallOptions & { readonly token?: string | undefined } = {},
   ): Promise<TransactionResult> {
     if (signal?.aborted === true) return notSent(signal);
-    const result = await transactWrite(this.#connection, statements, token, signal);
-    if (result.kind !== 'cancelled') return result;
-    return { ...result, reasons: await this.#withItems(statements, result.reasons, signal) };
+    const input: TransactWriteItemsInput = {
+      ...this.#connection.measured(),
+      ClientRequestToken: token,
+      TransactItems: statements.map(transactItem),
+    };
+    const table = tablesOf(statements);
+    const exchange = { operation: 'transact-write', table, input } as const;
+    const result = await this.#connection.exchange<TransactWriteItemsOutput>(exchange, signal);
+    const { dateMs } = result;
+    if (result.kind === 'answered') return { kind: 'applied', dateMs };
+    const reasons = reasonsOf(result.error);
+    if (reasons !== undefined) {
+      return {
+        kind: 'cancelled',
+        reasons: await this.#withItems(statements, reasons, signal),
+        dateMs,
+      };
+    }
+    const failed = { ...result, table };
+    const outcome = outcomeOfError(failed);
+    return outcome.kind === 'refused'
+      ? { kind: 'failed', failure: failureOfRead(failed), dateMs }
+      : { ...outcome, dateMs };
   }
 
   async transactGet(
@@ -77,7 +135,23 @@ export class DynamoEngine implements Engine {
     { signal }: CallOptions = {},
   ): Promise<TransactGetResult> {
     if (signal?.aborted === true) return notSent(signal);
-    return transactGet(this.#connection, items, signal);
+    const input: TransactGetItemsInput = {
+      ...this.#connection.measured(),
+      TransactItems: items.map(({ table, key }) => ({
+        Get: { TableName: table, Key: rawOf(key) },
+      })),
+    };
+    const table = tablesOf(items);
+    const exchange = { operation: 'transact-get', table, input } as const;
+    const result = await this.#connection.exchange<TransactGetItemsOutput>(exchange, signal);
+    const { dateMs } = result;
+    if (result.kind === 'error') {
+      const reason = reasonsOf(result.error)?.find(({ kind }) => kind === 'failed');
+      if (reason?.kind === 'failed') return { ...reason, dateMs };
+      return { kind: 'failed', failure: failureOfRead({ ...result, table }), dateMs };
+    }
+    const { Responses: responses = [] } = result.output;
+    return { kind: 'read', items: items.map((_, at) => shownItem(responses[at]?.Item)), dateMs };
   }
 
   /** Closes the connections. Calls in progress may still finish, and later ones reconnect. */
@@ -100,4 +174,45 @@ export class DynamoEngine implements Engine {
       }),
     );
   }
+}
+
+function transactItem(statement: Statement): TransactWriteItem {
+  const common = {
+    TableName: statement.table,
+    ConditionExpression: statement.condition,
+    ...placeholders(statement),
+    ReturnValuesOnConditionCheckFailure: 'ALL_OLD',
+  } as const;
+  switch (statement.kind) {
+    case 'put':
+      return { Put: { ...common, Item: rawOf(statement.item) } };
+    case 'update': {
+      const { key, update } = statement;
+      return { Update: { ...common, Key: rawOf(key), UpdateExpression: update } };
+    }
+    case 'delete':
+      return { Delete: { ...common, Key: rawOf(statement.key) } };
+    case 'check': {
+      const { key, condition } = statement;
+      return { ConditionCheck: { ...common, Key: rawOf(key), ConditionExpression: condition } };
+    }
+  }
+}
+
+const OVER_CAPACITY: Failure = {
+  reason: 'throttled',
+  retryable: true,
+  message: 'the table had no capacity for this item',
+};
+
+/** Returns the text of an item's key, which has the same attributes as `key`. */
+function keyText(item: Attributes, key: Attributes = {}): string {
+  const names = Object.keys(key);
+  return textOfAttributes(
+    Object.fromEntries(names.map((name) => [name, item[name]])) as Attributes,
+  );
+}
+
+function tablesOf(items: readonly Pick<ItemAddress, 'table'>[]): string {
+  return [...new Set(items.map(({ table }) => table))].join(TABLE_SEPARATOR);
 }

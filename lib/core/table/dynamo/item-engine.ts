@@ -12,6 +12,7 @@ import type { Attributes } from '../attribute.ts';
 import type {
   CallOptions,
   CancellationReason,
+  Failed,
   Get,
   GetResult,
   ItemEngine,
@@ -151,7 +152,6 @@ export class DynamoItemEngine implements ItemEngine {
   }
 }
 
-type Failed = Extract<CancellationReason, { readonly kind: 'failed' }>;
 type Refusal = Exclude<CancellationReason, { readonly kind: 'none' }>;
 
 export function notSent(signal: AbortSignal): Failed {

@@ -1,13 +1,9 @@
 import { Readable } from 'node:stream';
-import type {
-  AttributeValue,
-  DescribeTableOutput,
-  ScanInput,
-  ScanOutput,
-} from '@aws-sdk/client-dynamodb';
+import type { DescribeTableOutput, ScanInput, ScanOutput } from '@aws-sdk/client-dynamodb';
 import type { Attributes } from '../attribute.ts';
 import type { QueryResult } from '../engine.ts';
 import type { DynamoConnection } from './connection.ts';
+import { placeholders, rawOf } from './items.ts';
 import { pageOf } from './query.ts';
 
 /** Selects rows across the partitions of a table. */
@@ -49,13 +45,12 @@ export async function scanPage(
     TableName: table,
     FilterExpression: filter?.condition,
     ProjectionExpression: projection,
-    ExpressionAttributeNames: filter?.names,
-    ExpressionAttributeValues: filter?.values as Record<string, AttributeValue> | undefined,
+    ...placeholders(filter ?? {}),
     ConsistentRead: consistent,
     Limit: limit,
     Segment: segment?.index,
     TotalSegments: segment?.count,
-    ExclusiveStartKey: after as Record<string, AttributeValue> | undefined,
+    ExclusiveStartKey: after && rawOf(after),
     ReturnConsumedCapacity: 'TOTAL',
   };
   const request = { operation: 'scan', table, input } as const;
@@ -65,7 +60,7 @@ export async function scanPage(
     if (body instanceof Readable) body.once('resume', () => body.on('data', onProgress));
   });
   const units = exchange.kind === 'answered' ? exchange.output.ConsumedCapacity?.CapacityUnits : 0;
-  return { ...(await pageOf(exchange, table)), units: units ?? 0 };
+  return { ...pageOf(exchange, table), units: units ?? 0 };
 }
 
 /** Reads the size of a table, which DynamoDB updates about every six hours. Never rejects. */
