@@ -175,14 +175,14 @@ export const JOBS_SEAL_MUTANTS = [
     name: 'each-throttled-take-is-read-back',
     realBug: 'on a table whose writes are throttled, each retry of a take costs a read too',
     file: 'lib/core/hold/acquire/acquire.ts',
-    find: 'ageMs < FREE_ROW_TRUSTED_MS',
+    find: 'ageMs < MISSING_ROW_TRUSTED_MS',
     replace: 'false',
   },
   {
-    name: 'throttled-take-trusts-a-free-row-forever',
+    name: 'throttled-take-trusts-a-missing-row-forever',
     realBug: 'a call whose takes stay throttled never sees that another process has done its work',
     file: 'lib/core/hold/acquire/acquire.ts',
-    find: 'ageMs < FREE_ROW_TRUSTED_MS',
+    find: 'ageMs < MISSING_ROW_TRUSTED_MS',
     replace: 'ageMs < Infinity',
   },
   {

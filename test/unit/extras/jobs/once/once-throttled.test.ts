@@ -91,7 +91,7 @@ describe('once with a timeout', () => {
 
 guarantee(
   'a call whose takes stay throttled gets the result of another process',
-  { without: 'throttled-take-trusts-a-free-row-forever' },
+  { without: 'throttled-take-trusts-a-missing-row-forever' },
   async (library) => {
     const it = new Payments(library);
     const throttled = it.process('throttled');
