@@ -13,10 +13,17 @@ const SHOP_SOURCES = [SHOP, `${SHOP}/src`, `${SHOP}/test`].flatMap((folder) =>
     .map((name) => `${folder}/${name}`),
 );
 
+const RECIPES = readdirSync(join(ROOT, 'examples/recipes')).map(
+  (name) => `examples/recipes/${name}`,
+);
+
 /** Each file's path in the repository, and its page's path on the site. */
 export const OUTSIDE_PAGES = [
   { file: 'CHANGELOG.md', page: 'changelog.md' },
-  { file: `${SHOP}/README.md`, page: `${SHOP}/index.md` },
+  ...[`${SHOP}/README.md`, 'templates/README.md', ...RECIPES].map((file) => ({
+    file,
+    page: file.replace(/README\.md$/, 'index.md'),
+  })),
   ...SHOP_SOURCES.map((file) => ({ file, page: file.replace(/\.ts$/, '.md') })),
 ];
 

@@ -223,7 +223,7 @@ test('a server adds a tenant after its module has loaded', async () => {
   type Declared = { addTenant(tenant: string, seats: number): Promise<void> };
   const add = async (edit?: Edit) => {
     const { run, start, read } = setUp('tenants');
-    const place = { path: 'docs/recipes/document-per-tenant.md', has: 'addTenant' };
+    const place = { path: 'examples/recipes/document-per-tenant.md', has: 'addTenant' };
     await run((await start<Declared>(place, edit)).addTenant('initech', 1));
     return read();
   };

@@ -6,9 +6,9 @@ import { parse } from 'yaml';
 import { codeBlocks } from '../release/package/markdown.ts';
 
 function snippet(has: string): string {
-  const blocks = codeBlocks(readFileSync('docs/operating/provisioning.md', 'utf8'));
+  const blocks = codeBlocks(readFileSync('templates/README.md', 'utf8'));
   const block = blocks.find(({ code }) => code.includes(has));
-  if (block === undefined) throw new Error(`no block of docs/operating/provisioning.md has ${has}`);
+  if (block === undefined) throw new Error(`no block of templates/README.md has ${has}`);
   return block.code;
 }
 

@@ -7,7 +7,7 @@ import type { World } from './world.ts';
 
 type Worker = Recipe<Promise<unknown>>;
 
-const block = { path: 'docs/recipes/job-queue.md', has: 'attribute_not_exists(outcome)' };
+const block = { path: 'examples/recipes/job-queue.md', has: 'attribute_not_exists(outcome)' };
 const tables = { jobs: ['id'] } as const;
 const PAGE_SIZE = 2;
 

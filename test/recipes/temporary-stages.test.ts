@@ -15,9 +15,9 @@ interface Template {
   readonly Conditions?: Readonly<Record<string, { readonly 'Fn::Equals': readonly unknown[] }>>;
 }
 
-const SERVERLESS = 'docs/operating/provisioning.md#Temporary stages';
+const SERVERLESS = 'templates/README.md#Temporary stages';
 
-const SAM = 'docs/operating/provisioning.md#Temporary stacks';
+const SAM = 'templates/README.md#Temporary stacks';
 
 const PROTECTED = { policy: 'Retain', isProtected: true };
 const TEMPORARY = { policy: 'Delete', isProtected: false };

@@ -21,7 +21,7 @@ type Version = (tx: Transaction, sku: string, cents: number) => Promise<number |
 procedure(
   'a migration of items keeps each change of a price',
   {
-    sections: ['docs/recipes/migrate-items.md#Steps'],
+    sections: ['examples/recipes/migrate-items.md#Steps'],
     tables,
     faults: { duplicated: 0.1, 'answer-lost': 0.05 },
     slowMs: 10_000,

@@ -102,6 +102,12 @@ describe('the manual', () => {
     expect(brokenLinks('llms.txt', index, readIfAny)).toEqual([]);
   });
 
+  it('is checked with the pages that ship beside their code', () => {
+    expect(packed).toEqual(
+      expect.arrayContaining(['examples/recipes/job-queue.md', 'templates/README.md']),
+    );
+  });
+
   it('names the oldest SDK that the package accepts', () => {
     const { peerDependencies } = JSON.parse(readText('package.json'));
     const [oldest] = /\d+\.\d+/.exec(peerDependencies['@aws-sdk/client-dynamodb']) ?? [];
@@ -109,7 +115,9 @@ describe('the manual', () => {
   });
 
   it('has examples that take their table from the environment', () => {
-    const texts = pages.flatMap((path) => programs(readText(path)).map(({ text }) => text));
+    const texts = readDocuments().flatMap((path) =>
+      programs(readText(path)).map(({ text }) => text),
+    );
     expect(texts.length).toBeGreaterThan(50);
     expect(texts.filter((text) => text.includes("table: 'coordination'"))).toEqual([]);
   });

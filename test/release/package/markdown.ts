@@ -1,11 +1,15 @@
-import { readdirSync, readFileSync, statSync } from 'node:fs';
+import { globSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { posix } from 'node:path';
 
-/** The README and the manual, of today or of the release in the folder `root`. */
+/**
+ * The README, the manual, and the pages that ship beside their code, of today or of the release in
+ * the folder `root`.
+ */
 export function readDocuments(root = '.'): string[] {
   // The API pages are made from the doc comments, and the site has packages of its own.
   const docs = pagesIn('docs', root).filter((path) => !/^docs\/(api|site)\//.test(path));
-  return ['README.md', ...docs];
+  const besideCode = globSync('{examples/recipes,templates}/*.md', { cwd: root });
+  return ['README.md', ...docs, ...besideCode.map((path) => path.replaceAll('\\', '/')).sort()];
 }
 
 /** The Markdown files below a folder. */

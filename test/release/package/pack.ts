@@ -5,8 +5,8 @@ import { runOrThrow } from '../../support/system/processes.ts';
 
 /** Files and folders that the package contains as they are, without a build. */
 const PAPERS = [
-  ...['LICENSE', 'NOTICE', 'llms.txt', 'docs', 'examples/serverless'],
-  ...['README.md', 'CHANGELOG.md'],
+  ...['LICENSE', 'NOTICE', 'llms.txt', 'README.md', 'CHANGELOG.md'],
+  ...['docs', 'examples/recipes', 'examples/serverless', 'templates'],
 ];
 
 /** What running the example leaves in its folder, and the package must not contain. */

@@ -33,10 +33,11 @@ const PACKED = [
   /^dist\/lib\/cli\/[\w-]+\.mjs$/,
   /^dist\/console\/(index\.html|icon\.svg|page\.(css|js))$/,
   /^dist\/handlers\/\w+\/handler\.mjs$/,
-  /^templates\/(\w+\.json|terraform\/main\.tf)$/,
+  /^templates\/(README\.md|\w+\.json|terraform\/main\.tf)$/,
   /^(package\.json|llms\.txt|LICENSE|NOTICE|(README|CHANGELOG)\.md)$/,
   /^docs\/(?!api\/|site\/).*\.md$/,
   /^docs\/images\/[\w-]+\.(png|svg)$/,
+  /^examples\/recipes\/[\w-]+\.md$/,
   /^examples\/serverless\/(README\.md|(cdk|package|tsconfig)\.json|((src|test)\/)?[\w.-]+\.ts)$/,
 ];
 

@@ -4,11 +4,11 @@ import { tableStatement } from '../../../infra/grants.ts';
 import { codeBlocks } from '../../release/package/markdown.ts';
 import { only, type StackTemplate } from './stack-runner.ts';
 
-const PAGE = 'docs/operating/provisioning.md';
+const PAGES = ['docs/operating/provisioning.md', 'templates/README.md'];
 
 /** Checks that the manual steps in the docs match the construct. */
 export function describeDocumented(stack: () => StackTemplate): void {
-  const blocks = codeBlocks(readFileSync(PAGE, 'utf8'));
+  const blocks = PAGES.flatMap((page) => codeBlocks(readFileSync(page, 'utf8')));
   const block = (content: string) => blocks.find(({ code }) => code.includes(content))?.code ?? '';
 
   /** Properties of the table that the library needs. */
@@ -18,7 +18,7 @@ export function describeDocumented(stack: () => StackTemplate): void {
     return { KeySchema, AttributeDefinitions, TimeToLiveSpecification };
   };
 
-  describe(PAGE, () => {
+  describe(PAGES.join(' and '), () => {
     test('has the table as commands', () => {
       const commands = block('aws dynamodb create-table');
       const [TimeToLiveSpecification] = argumentsOf(commands, 'time-to-live-specification');

@@ -66,7 +66,7 @@ test.each(['table', 'complete'])('only a preview of %s.json leaves nothing behin
 });
 
 test("the manual gives the Serverless Framework table.json's resources without a preview", () => {
-  const manual = readFileSync('docs/operating/provisioning.md', 'utf8');
+  const manual = readFileSync('templates/README.md', 'utf8');
   const [, included = ''] = /\$\{file\(node_modules\/holdfast\/(.+?)\)/.exec(manual) ?? [];
   expect(JSON.parse(readFileSync(included, 'utf8')).Resources.Table.DeletionPolicy).toBe('Retain');
   expect(resolveTemplate(included).Resources).toEqual(
