@@ -21,6 +21,7 @@ from moto.dynamodbstreams.models import ShardIterator
 from moto.events.models import EventBus, Rule
 from moto.server import DomainDispatcherApplication, create_backend_app
 from moto.sqs.models import Queue
+from moto.sqs import models as sqs_models
 from werkzeug import Request, Response, run_simple
 
 PORT = int(sys.argv[1])
@@ -81,6 +82,14 @@ def read_current_shard(iterator: ShardIterator, limit: int = 1000) -> dict:
 
 
 create_queue = Queue.create_from_cloudformation_json
+
+
+def list_groups_in_flight(queue):
+    """moto counts a message as in flight after its timeout, and so redelivers a FIFO group's last first."""
+    return {each.group_id for each in queue.pending_messages if not each.visible}
+
+
+sqs_models.Queue.pending_message_groups = property(list_groups_in_flight)
 
 
 def create_named_queue(name: str, resource: dict, *args: object, **kwargs: object) -> Queue:
