@@ -96,8 +96,15 @@ export const SQS_MUTANTS = [
     name: 'sqs-commit-without-key',
     realBug: "a crash after the commit of a work's result repeats that commit",
     file: 'lib/integrations/sqs/consume-once.ts',
-    find: 'transactions.transact(body, { key, fingerprint, keepMs })',
+    find: 'transactions.transact(body, { key: commitKeyOf(key), fingerprint, keepMs })',
     replace: 'transactions.transact(body)',
+  },
+  {
+    name: 'sqs-commit-under-the-key-of-the-work',
+    realBug: "a transaction in the work that uses the message's key makes the commit a replay",
+    file: 'lib/integrations/sqs/consume-once.ts',
+    find: 'key: commitKeyOf(key),',
+    replace: 'key,',
   },
   {
     name: 'sqs-doubtful-result-committed',

@@ -105,6 +105,36 @@ guarantee(
   },
 );
 
+guarantee(
+  "the commit takes effect although the work has used the message's key for a transaction",
+  { without: 'sqs-commit-under-the-key-of-the-work' },
+  async (library) => {
+    const { deploy, items } = setUp(library);
+    const { deliver } = deploy(({ holdfast, shop }) =>
+      library.consumeOnce(
+        holdfast,
+        'charge',
+        ({ id }: Parcel, _, key) =>
+          shop
+            .transact((tx) => tx.put('shop', { id, state: 'paying' }), { key })
+            .then(() => 'paid'),
+        { id, transactions: shop, commit: (tx, { id }, state) => tx.put('shop', { id, state }) },
+      ),
+    );
+    expect((await deliver(standard(['7']))).failed).toEqual([]);
+    return items()[0]?.state === 'paid';
+  },
+);
+
+test('a message whose key is too long for its commit fails before its work', async () => {
+  let runs = 0;
+  const { deliver } = setUp().deploy(({ holdfast, shop }) =>
+    consumeOnce(holdfast, 'ship', () => ++runs, { id, transactions: shop, commit() {} }),
+  );
+  const { failed } = await deliver(standard(['7', 'x'.repeat(1_024 - 'ship/'.length)]));
+  expect([failed, runs]).toEqual([[1], 1]);
+});
+
 test('a message whose commit throws fails, holds back its group, and runs again', async () => {
   const { deploy, items } = setUp();
   let isBroken = true;
