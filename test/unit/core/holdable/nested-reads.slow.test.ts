@@ -191,3 +191,33 @@ test('a nested read waits for a place that other readers free within seconds', a
   for (let reader = 0; reader < 63; reader += 1) void b.read.using(() => wait(9_000));
   expect(await stage.run(reading)).toBe('read');
 });
+
+for (const [what, requests, helpers, workMs] of [
+  ['one callback starts 200 nested reads', 1, 200, 5_000],
+  ['40 callbacks each await a slow nested read', 40, 1, 15_000],
+] as const) {
+  guarantee(
+    `if ${what}, those without a place wait for those that run`,
+    { without: 'running-nested-reads-taken-for-deadlock' },
+    async (library) => {
+      const { stage, a, b, wait } = openStage(library);
+      const readings = Array.from({ length: requests }, (_, request) => {
+        const { read } = request % 2 === 0 ? a : b;
+        const helper = () => read.using(() => wait(workMs));
+        const helpAll = () => Promise.all(Array.from({ length: helpers }, helper));
+        return read.using(() => wait(500).then(helpAll));
+      });
+      const results = await stage.run(Promise.allSettled(readings));
+      return results.every(({ status }) => status === 'fulfilled');
+    },
+  );
+}
+
+test('a nested read that all other readers await throws, instead of waiting for them', async () => {
+  const { stage, a, wait } = openStage(await loadLibrary());
+  let loading: Promise<string> | undefined;
+  const load = () => (loading ??= a.read.using(() => 'loaded'));
+  const readings = Array.from({ length: 64 }, () => a.read.using(() => wait(3_000).then(load)));
+  const results = await stage.run(Promise.allSettled(readings));
+  expect(results).toMatchObject(Array(64).fill({ reason: { code: 'already-held' } }));
+});
