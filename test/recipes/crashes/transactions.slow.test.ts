@@ -58,6 +58,7 @@ describeProgram(stack, 'the count without a key, which adds once for each call',
       ${readBlock({ path, has: 'likes: 1' })}
     });`,
   events: [{}],
+  setup: stockTea,
   async check() {
     expect((await scan('stock'))[0]?.likes).toBe(1);
   },
