@@ -65,6 +65,25 @@ promise<(customer: string, requestId: string, sku: string) => Promise<{ value: n
   },
 );
 
+test.each([
+  ['deposit', (id: unknown) => ['ada', id, 100]],
+  ['placeOrder', (id: unknown) => ['ada', id, 'tea']],
+])('%s refuses a request without an id, instead of replaying another', async (name, inputOf) => {
+  const table = new VirtualTable({ tables: { ...tables, accounts: ['id'] } });
+  const { holdfast } = table.process('shop');
+  const bank = transactions(holdfast, { tables: { ...tables, accounts: ['id'] } });
+  await table.clock.run(
+    bank.transact((tx) => {
+      tx.put('accounts', { id: 'ada' });
+      tx.put('stock', { sku: 'tea', left: 5 });
+    }),
+  );
+  const handle = findRecipe<(...input: unknown[]) => Promise<object>>([name])({ holdfast, bank });
+  const send = (id: unknown) => table.clock.run(handle(...inputOf(id)));
+  for (const id of [undefined, null, '']) await expect(send(id)).rejects.toThrow('has no id');
+  expect(await send('r1')).toMatchObject({ isReplay: false });
+});
+
 type Seller = (event: object, context: never) => Promise<{ statusCode: number; body: string }>;
 const SELLER = ['handler', 'sell'];
 
