@@ -1,7 +1,7 @@
 /** The programs on configuration, flags, and rollouts. Each `Edit` is a negative control. */
 import assert from 'node:assert/strict';
 import { describe, expect, test } from 'vitest';
-import * as zod from 'zod';
+import { z } from 'zod';
 import { type Config, config } from '../../lib/config/index.ts';
 import * as core from '../../lib/index.ts';
 import { VirtualTable } from '../../lib/testing/index.ts';
@@ -12,7 +12,6 @@ import type { Edit } from './load.ts';
 
 const DEPLOYMENT_SCRIPT = { path: 'docs/operating/change-configuration.md', has: '.converged(' };
 
-const { z } = zod;
 const CLOSES_WITH_MODULE = { find: 'const holdfast', replace: 'await using holdfast' };
 
 /** A table with an operator of one document, and a process that runs a block of the manual. */
@@ -29,7 +28,6 @@ function setUp(name: string) {
     return holdfast;
   }
   const modules = {
-    zod,
     'node:assert/strict': assert,
     holdfast: { ...core, Holdfast },
     'holdfast/local': { localHoldfast: Holdfast },

@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { transformSync } from 'esbuild';
 import * as expressRateLimit from 'express-rate-limit';
 import { parseSync } from 'rolldown/utils';
+import * as zod from 'zod';
 import * as functions from '../../functions/index.ts';
 import * as once from '../../lib/api/once.ts';
 import * as outbox from '../../lib/api/outbox.ts';
@@ -38,6 +39,7 @@ const MODULES: Readonly<Record<string, unknown>> = {
   'holdfast/transaction': transaction,
   'node:async_hooks': asyncHooks,
   'node:crypto': crypto,
+  zod,
 };
 
 /** The programs of all pages and the controls, and the blocks that are only parts of one. */

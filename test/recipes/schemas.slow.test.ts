@@ -1,4 +1,3 @@
-import * as zod from 'zod';
 import { decodeItem } from '../../lib/core/table/codec.ts';
 import { type Transaction, transactions } from '../../lib/transaction/index.ts';
 import { promise } from './promise.ts';
@@ -23,7 +22,7 @@ promise<(tx: Transaction, sku: string) => Promise<{ cents: number } | undefined>
     const setUp = transactions(world.observer(), { tables });
     await setUp.transact((tx) => tx.put('products', { ...tea, price: 4.35, origin: 'Assam' }));
     const raisePrice = world.services<number, unknown>(({ holdfast }) => {
-      const getProduct = recipe({}, { zod });
+      const getProduct = recipe();
       const shop = transactions(holdfast, { tables });
       const raise = async (tx: Transaction) => {
         const product = await getProduct(tx, tea.sku);

@@ -1,4 +1,3 @@
-import * as zod from 'zod';
 import { decodeItem, encodeItem } from '../../../lib/core/table/codec.ts';
 import { isHoldfastError } from '../../../lib/index.ts';
 import { type Transaction, transactions } from '../../../lib/transaction/index.ts';
@@ -41,7 +40,7 @@ procedure(
   async ({ world, text, person, traffic, varies }) => {
     const { holdfast } = world.process('shop');
     const shop = transactions(holdfast, { tables });
-    const modules = { zod, holdfast: { Holdfast: class {} } };
+    const modules = { holdfast: { Holdfast: class {} } };
     const provided = { shop, console: { log: () => {} } };
     const { getProduct, products } = await text.block<Declared>('getProduct')(provided, modules);
     const expected = new Map(SKUS.map((sku) => [sku, 400]));
