@@ -1,7 +1,8 @@
 /**
- * A process has one place in a row's queue, however many of its callers wait. If each grant served
- * one caller, the tenth would wait through ten rounds of that queue. So a grant begins a *turn*: it
- * serves all local callers that are waiting by then, before its units go back.
+ * A `LocalQueue` has one place in the row's queue, however many of its callers wait. If each grant
+ * served one caller, the tenth would wait through ten rounds of the row's queue. So a grant begins
+ * a *turn*: the local callers that are waiting by then get the units one after another, before the
+ * units go back to the row.
  */
 
 /** A burst of callers keeps other processes waiting for this long. */

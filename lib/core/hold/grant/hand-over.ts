@@ -1,6 +1,7 @@
 /**
- * A holder can release and grant to the first waiter in one write, which saves a round trip. The
- * waiter advertises its lease when it joins, so that it gets all of it.
+ * After a plain release, the first waiter must see the free lock in a poll, and then take it. In a
+ * *hand-over*, the releasing write also makes that waiter the holder, so the poll is enough. The
+ * waiter stores its `leaseMs` when it joins the queue, so that the holder can write its entry.
  */
 import type { HoldRequest } from '../decide.ts';
 import type { HeldRow } from '../held-row.ts';
@@ -9,14 +10,20 @@ import type { Holder } from '../row/rows.ts';
 import { handOver } from '../row/statements.ts';
 import { proposeToken, timeOfToken } from '../row/tokens.ts';
 
-/** A waiter that dies just before a hand-over blocks the others for its whole lease. */
+/**
+ * A dead waiter that is handed the lock blocks the others for its whole lease. So a waiter with a
+ * longer lease than this gets no hand-over.
+ */
 const LEASE_MAX_MS = 60_000;
-/** So the hold must be this short, and the waiter must have joined at most this long before it. */
+/**
+ * Only a waiter that has joined recently is likely to be alive. So the hold must be shorter than
+ * this, and the waiter must have joined less than this long before the hold began.
+ */
 const RECENT_MS = 1_000;
 
 /** Returns what a waiter asks of a hand-over. */
 export function handOverSpec({ leaseMs, isNeverRenewed, value }: HoldRequest): HandOverSpec {
-  // A waiter with a value has to write anyway.
+  // The holder can't write the waiter's `value`, so a hand-over would save that waiter no write.
   return value === undefined && leaseMs <= LEASE_MAX_MS
     ? { leaseMs, isNeverRenewed }
     : NO_HAND_OVER;

@@ -36,23 +36,23 @@ export class KeyLock {
     this.#runner = new JobRunner(holdsOf(runtime), lock, call.expired);
   }
 
-  /** Sends the first take of {@link repeat} now. Either that or {@link callOff} must follow. */
-  takeAhead(): void {
-    this.#runner.takeAhead({ leaseMs: this.#options.leaseMs }, this.#call.signal);
+  /** Sends the first take now. Either {@link repeat} or {@link withdrawEarlyTake} must follow. */
+  takeEarly(): void {
+    this.#runner.takeEarly({ leaseMs: this.#options.leaseMs }, this.#call.signal);
   }
 
-  /** Withdraws the take of {@link takeAhead}, unless it was used. Never rejects. */
-  callOff(need: Exclude<Need, 'needed'>): Promise<void> {
-    return this.#runner.callOff(need);
+  /** Withdraws the take of {@link takeEarly}, unless it was used. Never rejects. */
+  withdrawEarlyTake(need: Exclude<Need, 'needed'>): Promise<void> {
+    return this.#runner.withdrawEarlyTake(need);
   }
 
   /**
-   * Runs `body` under the lock, or waits for the lock's holder, until `conclude` returns a value. A
-   * waiter doesn't queue for the lock: the holder usually stores a result, which `conclude` finds.
+   * Runs `body` under the lock, or waits for the lock's holder, until `findEnd` returns a value. A
+   * waiter doesn't queue for the lock: the holder usually stores a result, which `findEnd` finds.
    */
   async repeat<Value, End>(
     body: Body<Value>,
-    conclude: (attempt: RunAttempt<Value>) => Promise<End | undefined>,
+    findEnd: (attempt: RunAttempt<Value>) => Promise<End | undefined>,
   ): Promise<End> {
     const call = this.#call;
     const { leaseMs, firstPollMs, onWait } = this.#options;
@@ -61,12 +61,13 @@ export class KeyLock {
       const run = (hold: Hold) => body(hold, liftTimeLimit);
       const attempting = this.#runner.tryRun({ leaseMs }, run, call.signal);
       const attempt = await attempting;
-      // `busy` without a holder means that a stored result keeps the lock. `conclude` reads it.
+      // `busy` without a holder means that a seal (`seal-rows.ts`) has refused the take. There is
+      // no run to wait for, and `findEnd` reads the seal's result.
       if (attempt.kind === 'busy' && attempt.holder !== undefined) {
         onWait(attempt.holder.label);
         await this.#runner.waitFor(attempt.holder.token, firstPollMs);
       }
-      const end = await conclude(attempt);
+      const end = await findEnd(attempt);
       if (end !== undefined) return end;
       call.expired.throwIfAborted();
     }

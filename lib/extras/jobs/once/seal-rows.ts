@@ -23,11 +23,15 @@ import { type Result, resultFields, resultOf, ttlOf } from './rows.ts';
 export const SEALED = 'sealed';
 
 /**
- * Keeps the row within 8 write units. A seal saves one unit at any size, but a take that it refuses
- * is billed for the whole row. At this size, that evens out if one call in nine is a duplicate.
+ * Largest result to seal, which keeps the row within 8 write units. A seal saves one write unit,
+ * but a duplicate's early take is billed for the whole row that refuses it. At this size, saving
+ * and cost are equal if one call in nine is a duplicate.
  */
 const BYTES_MAX = 7 * 1_024;
-/** A new caller erases an expired seal. Waiting callers need this long to read the result first. */
+/**
+ * Shortest `keepMs` to seal. A new caller erases an expired seal, and with a shorter time could do
+ * so before the callers that waited for the run have polled and read its result.
+ */
 const KEEP_MS_MIN = 10_000;
 
 /** True if a run that has found no earlier result may store its own as a seal. */

@@ -153,8 +153,8 @@ export const JOBS_SEAL_MUTANTS = [
     name: 'early-take-outlives-a-failed-read',
     realBug: 'a process that cannot read keeps the lock of a key that it does not run',
     file: 'lib/extras/jobs/once/early-take.ts',
-    find: '    // Also call the take off',
-    replace: "    if ('failure' in reply) return;\n    // Also call the take off",
+    find: '    // Also withdraw the take',
+    replace: "    if ('failure' in reply) return;\n    // Also withdraw the take",
   },
   {
     name: 'early-take-beside-throttled-reads',
