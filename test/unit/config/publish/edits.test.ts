@@ -122,6 +122,15 @@ test('beyond 100 keys or 4 KB, only a file with all the stored values passes', (
   expect(undone(large, { text: '', a: 1, b: 1 })).toEqual([]);
 });
 
+test.each([
+  [350, []],
+  [400, ['limit']],
+])('after an edit has added %i elements, a file with that list undoes %j', (length, keys) => {
+  const blocked = Array.from({ length }, (_, index) => `address ${index}`);
+  const base = edit({ blocked: [], limit: 1 }, { blocked, limit: 1 });
+  expect(undone(base, { blocked, limit: 2 })).toEqual(keys);
+});
+
 test('the values between the edits of one key never make the whole document count', () => {
   const edits = Array.from({ length: 50 }, (_, round) => ({ a: `${round}`.repeat(1_000), b: 1 }));
   expect(undone(edit({ a: '', b: 1 }, ...edits), { ...edits.at(-1), b: 2 })).toEqual([]);

@@ -93,6 +93,34 @@ guarantee(
   },
 );
 
+test.each([
+  [3_000, 'store-unavailable'],
+  [8_000, 'done'],
+])(
+  'after a slow period, a function of %i ms that loses a take ends with %s',
+  async (timeoutMs, end) => {
+    const table = new VirtualTable({ latency: { fromMs: 650, toMs: 650 } });
+    const job = table.function(
+      'job',
+      ({ holdfast }) => holdfast.handler(() => holdfast.lock('it').using(() => 'done')),
+      { timeoutMs },
+    );
+    const invoke = () => table.clock.run(job.invoke({}).catch(({ code }) => code));
+    captureWarnings();
+    for (let count = 0; count < 3; count += 1) {
+      await table.clock.advance(20_000);
+      await invoke();
+    }
+    table.setLatency({ fromMs: 5, toMs: 5 });
+    await table.clock.advance(PAUSE_MS);
+    job.network.onNextWrite({ kind: 'lose-answer' });
+    expect(await invoke()).toBe(end);
+    // Even the failed call has removed its entry.
+    const other = table.process('other').holdfast.lock('it');
+    expect(await table.clock.run(other.tryAcquire())).toMatchObject({ acquired: true });
+  },
+);
+
 test('bursts of takes on a slow table waste no units but those of failed calls', async () => {
   for (let seed = 1; seed <= 10; seed += 1) {
     const table = new VirtualTable({ seed, latency: { fromMs: 300, toMs: 700 } });
