@@ -61,6 +61,34 @@ export type Adopted<From extends Exported> = [From] extends [ExportedHold]
  * is larger than those of the exporter and of earlier adopters, so their fenced writes are refused
  * on each item that the new holder has written with its fence. Costs one read and one write.
  *
+ * To hand a lock to another process, pass its hold to `exportHold`. It returns an *export*: a JSON
+ * value that keeps the lock reserved for a limited time, its *lease*. The other process passes the
+ * export to `adopt` to get its own hold. Normally, an export can be adopted only once. A process
+ * that passes `repeatable` to `adopt` only *borrows* the lock. When the borrower's hold ends, the
+ * lock stays reserved, and the same export can be adopted again.
+ *
+ * For an example, see `docs/extras/step-functions.md`.
+ *
+ * **The life of an export**
+ *
+ * | state | entered by | `adopt` | `releaseExport` |
+ * |---|---|---|---|
+ * | reserved | `exportHold`, or the end of a borrower's hold | succeeds | frees the lock |
+ * | borrowed | `adopt` with `repeatable` | throws `export-busy` | throws `export-busy` |
+ * | adopted | `adopt` without `repeatable`. The lock is free when that hold ends | throws `export-stale` | has no effect |
+ * | ended | `releaseExport`, `lock.end(id, { immediate: true })`, or the expiry of the export's lease (later if borrowed) | throws `export-stale` | has no effect |
+ *
+ * - Each hold that `adopt` returns has a larger fencing token than the previous hold.
+ * - Any process that has the JSON and the IAM permissions for locks can adopt or release the
+ *   export.
+ *
+ * **A borrower crashes**
+ *
+ * If a workflow step adopts an export with `repeatable` and then crashes, `adopt` throws
+ * `export-busy` until the crashed step's hold expires. **`lock.end(id)` doesn't let a retry
+ * proceed, because it ends the export too.** Nor does it free the lock right away. To do that, pass
+ * `{ immediate: true }` to `end`.
+ *
  * @throws
  * - `export-stale` if the export was adopted without `repeatable`, released, ended, or has expired
  * - `export-busy` while the hold of a `repeatable` adopter lasts, about a lease after its crash

@@ -133,7 +133,7 @@ procedure(
 procedure(
   'parties that move to a new barrier one by one still wait for each other',
   {
-    // Plays docs/extras/semaphores.md, "Replace a party that never restarts".
+    // Plays "Replace a party that never restarts" in the doc comment of `barrier`.
     faults: {},
     slowMs: 20_000,
     controls: [{ variation: 'goes on counting the rounds', violation: 'the job fails' }],
