@@ -10,7 +10,7 @@ import { captureWarnings } from '../support/stage/warnings.ts';
 import { findBlock, type Place } from './blocks.ts';
 import type { Edit } from './load.ts';
 
-const DEPLOYMENT_SCRIPT = { path: 'docs/operating/change-configuration.md', has: '.converged(' };
+const DEPLOYMENT_SCRIPT = { path: 'lib/config/config.ts', has: '.converged(' };
 
 const CLOSES_WITH_MODULE = { find: 'const holdfast', replace: 'await using holdfast' };
 
