@@ -7,7 +7,7 @@ import { runProgram } from './program.ts';
 import { reportError, reportWarning } from './terminal/report-error.ts';
 import { Terminal } from './terminal/terminal.ts';
 
-/** The command line, `npx holdfast`. `docs/operating/command-line.md` has examples. */
+/** The command line, `npx holdfast`. `docs/reference/commands.md` has examples. */
 
 const { version } = JSON.parse(
   readFileSync(new URL('../../../package.json', import.meta.url), 'utf8'),

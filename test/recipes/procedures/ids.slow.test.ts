@@ -25,7 +25,7 @@ function generatorOf(holdfast: Holdfast, { name, ...layout }: Version): Ids<numb
 procedure(
   'replacing an id generator repeats no id',
   {
-    // Plays docs/reference/naming.md, "Replace an id generator".
+    // Plays docs/features/naming.md, "Replace an id generator".
     // Plays docs/reference/errors.md.
     faults: {},
     slowMs: 2_000,
