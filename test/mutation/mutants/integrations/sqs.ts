@@ -9,6 +9,13 @@ export const SQS_MUTANTS = [
     replace: 'true',
   },
   {
+    name: 'sqs-dropped-list-accepted',
+    realBug: 'a forgotten return around a consumer lets Lambda delete the failed messages',
+    file: 'lib/integrations/sqs/batch.ts',
+    find: 'requireListInResult(scopes, this.#name, left);',
+    replace: '',
+  },
+  {
     name: 'sqs-unstarted-counts-as-done',
     realBug: 'a message that was held back, or had no time, is deleted',
     file: 'lib/integrations/sqs/batch.ts',

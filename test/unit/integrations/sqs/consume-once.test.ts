@@ -135,6 +135,43 @@ test('a message whose key is too long for its commit fails before its work', asy
   expect([failed, runs]).toEqual([[1], 1]);
 });
 
+test("each run of a commit can read the body of the work's Response", async () => {
+  const { deploy, items } = setUp();
+  let commits = 0;
+  const { deliver } = deploy(({ holdfast, shop }) =>
+    consumeOnce(holdfast, 'ship', (_: Parcel) => new Response('100'), {
+      id,
+      transactions: shop,
+      async commit(tx, _, response) {
+        commits += 1;
+        const total = await tx.get<{ cents: number }>('shop', { id: 'total' });
+        tx.put('shop', { id: 'total', cents: (total?.cents ?? 0) + Number(await response.text()) });
+      },
+    }),
+  );
+  expect((await deliver(standard(['a', 'b', 'c']))).failed).toEqual([]);
+  expect(items()).toMatchObject([{ cents: 300 }]);
+  expect(commits).toBeGreaterThan(3);
+});
+
+test('a commit gets a Response whose body the work has read', async () => {
+  const { deploy, items } = setUp();
+  const ship = async (_: Parcel) => {
+    const response = new Response('L-1', { status: 201 });
+    await response.text();
+    return response;
+  };
+  const { deliver } = deploy(({ holdfast, shop }) =>
+    consumeOnce(holdfast, 'ship', ship, {
+      id,
+      transactions: shop,
+      commit: (tx, { id }, { status }) => tx.put('shop', { id, status }),
+    }),
+  );
+  await deliver(standard(['a']));
+  expect(items()).toMatchObject([{ status: 201 }]);
+});
+
 test('a message whose commit throws fails, holds back its group, and runs again', async () => {
   const { deploy, items } = setUp();
   let isBroken = true;

@@ -1,6 +1,8 @@
-import { describe, expect, test } from 'vitest';
+import type { SQSEvent, SQSRecord } from 'aws-lambda';
+import { describe, expect, expectTypeOf, test } from 'vitest';
 import { z } from 'zod';
 import { once } from '../../../../lib/api/once.ts';
+import type { SqsEvent, SqsRecord } from '../../../../lib/integrations/sqs/index.ts';
 import { sqsEvent } from '../../../../lib/testing/index.ts';
 import { transactions } from '../../../../lib/transaction/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
@@ -89,4 +91,10 @@ describe.each(WAYS)('the body of a message in %s', (way) => {
     expect(effects()).toEqual(['7']);
     expect(log.join()).not.toContain('hunter2');
   });
+});
+
+test("a callback's record fits the types of aws-lambda, and a test's event may be partial", () => {
+  expectTypeOf<SqsRecord>().toExtend<SQSRecord>();
+  expectTypeOf<SQSEvent>().toExtend<SqsEvent>();
+  expectTypeOf<{ Records: { messageId: string; body: string }[] }>().toExtend<SqsEvent>();
 });

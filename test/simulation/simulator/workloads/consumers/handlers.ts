@@ -34,7 +34,7 @@ export function createConsumer(
 /** Uses the same keys and fingerprints, and fails its whole batch at the first error. */
 export function createLoop(kind: Kind, { holdfast }: VirtualEnvironment, steps: Steps): SqsHandler {
   const db = transactions(holdfast, { tables: TABLES });
-  const handle = async ({ body }: SqsRecord): Promise<unknown> => {
+  const handle = async ({ body }: Pick<SqsRecord, 'body'>): Promise<unknown> => {
     const read = (): Order => JSON.parse(body);
     if (read().id === undefined) throw new Error('the order has no id');
     const [key, fingerprint] = [`bill/${read().id}`, read()];
