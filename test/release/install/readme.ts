@@ -92,7 +92,8 @@ export async function copyRepository(folder: string): Promise<string> {
 }
 
 function writePrograms(folder: string): void {
-  const [handler, stack] = programs(readme).map(({ text }) => text);
+  const texts = programs(readme).map(({ text }) => text);
+  const [handler, stack] = [texts[0], texts.at(-1)];
   const test = codeBlocks(readme).find(({ language }) => language === 'javascript')?.code;
   const files = {
     'resize.ts': handler,
