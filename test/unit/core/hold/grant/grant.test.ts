@@ -307,11 +307,13 @@ describe('an end by an operator', () => {
     expect(signal.reason).toMatchObject({ reason: 'ended-by-force' });
   });
 
-  test("frees a hold at once if its holder can't be told", async () => {
+  test("frees a hold whose holder can't be told only if it is immediate", async () => {
     const stage = new HoldStage();
     const lock = lockOf(stage.process('a', { mode: 'lambda' }));
     const hold = await stage.run(lock.acquire({ leaseMs: 900_000 }));
-    await stage.run(end(stage.process('b')));
+    const operator = stage.process('b');
+    await expect(stage.run(end(operator))).rejects.toThrow('immediate');
+    await stage.run(end(operator, true));
     expect(stage.holders()).toEqual([]);
     expect(await stage.run(hold.release())).toEqual({ outcome: 'lost' });
   });
