@@ -31,6 +31,20 @@ export const OUTBOX_MUTANTS = [
     replace: 'false',
   },
   {
+    name: 'outbox-past-time-stored',
+    realBug: 'a new message whose time has passed counts as overdue',
+    file: 'lib/extras/outbox/send.ts',
+    find: 'at.getTime() > time.forVerdict().earliest',
+    replace: 'true',
+  },
+  {
+    name: 'outbox-time-past-by-the-wall-clock',
+    realBug: 'a host with a fast clock sends a message before its time',
+    file: 'lib/extras/outbox/send.ts',
+    find: 'at.getTime() > time.forVerdict().earliest',
+    replace: 'at.getTime() > client.clock.wallMs()',
+  },
+  {
     name: 'outbox-rescheduled-twice',
     realBug: 'a late copy of a correction brings back a message that was sent',
     file: 'lib/extras/outbox/rows.ts',

@@ -1,6 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, expectTypeOf, test } from 'vitest';
 import { type Outbox, outbox } from '../../../../lib/api/outbox.ts';
+import { waitedMs } from '../../../../lib/extras/outbox/relay.ts';
 import type { Holdfast } from '../../../../lib/index.ts';
 import { type Transaction, transactions } from '../../../../lib/transaction/index.ts';
 import { guarantee } from '../../../mutation/control.ts';
@@ -147,6 +148,30 @@ describe('afterMs', () => {
     },
   );
 });
+
+guarantee(
+  'a message whose time has passed by the clock of the table is sent at once, and is not overdue',
+  {
+    without: {
+      'outbox-past-time-stored': 'isNew',
+      'outbox-time-past-by-the-wall-clock': 'isNeverEarly',
+    },
+  },
+  async (used) => {
+    const stage = new OutboxStage(used);
+    const api = stage.process('api', { wallOffsetMs: HOUR_MS });
+    const nowMs = stage.clock.wallMs();
+    await stage.commit(api, ['first'], { at: new Date(nowMs + DELAY_MS) });
+    await stage.commit(api, ['later'], { at: new Date(nowMs + DELAY_MS) });
+    await stage.commit(api, ['past'], { at: new Date(nowMs - HOUR_MS) });
+    const oldestMs = Math.max(...stage.waiting.map((message) => waitedMs(message, nowMs)));
+    await stage.run(stage.stream());
+    return {
+      isNew: oldestMs < 5_000 && stage.queue.messages.includes('past'),
+      isNeverEarly: stage.queue.messages.every((message) => message === 'past'),
+    };
+  },
+);
 
 describe('send refuses', () => {
   const circle: Record<string, unknown> = {};
