@@ -112,8 +112,8 @@ promise<Handler>(
     tables,
     controls: [
       {
-        find: "await tx.get('members', key)",
-        replace: 'undefined',
+        find: 'Number(last.sequence) >= sequence',
+        replace: 'false',
         violation: 'older event written last',
       },
     ],

@@ -1,6 +1,6 @@
 /** Programs on `once` and rate limits, in an outage and in a server that keeps running. */
 import { expect, test } from 'vitest';
-import { VirtualTable } from '../../lib/testing/index.ts';
+import { sqsEvent, VirtualTable } from '../../lib/testing/index.ts';
 import { findBlock } from './blocks.ts';
 import { type Edit, findRecipe } from './load.ts';
 
@@ -8,13 +8,13 @@ const console = { log() {} };
 
 test('a parcel that arrives again after four weeks in queues is not shipped again', async () => {
   const countShipments = async (edit?: Edit) => {
-    const table = new VirtualTable();
-    const recipe = findRecipe<(event: object) => Promise<unknown>>(['handler', 'ship'], edit);
+    const table = new VirtualTable({ tables: { shipments: ['id'] } });
+    const recipe = findRecipe<(event: object) => Promise<unknown>>(['handler', 'buyLabel'], edit);
     let shipments = 0;
-    const ship = async () => (shipments += 1);
-    const shipper = table.function('shipper', ({ holdfast }) => recipe({ holdfast, ship }));
-    for (const messageId of ['first', 'redriven']) {
-      await table.clock.run(shipper.invoke({ Records: [{ messageId, body: '{"id":"p1"}' }] }));
+    const buyLabel = async () => (shipments += 1);
+    const shipper = table.function('shipper', ({ holdfast }) => recipe({ holdfast, buyLabel }));
+    for (const _ of ['first', 'redriven']) {
+      await table.clock.run(shipper.invoke(sqsEvent([{ id: 'p1', address: 'here' }])));
       await table.clock.advance(28 * 86_400_000);
     }
     return shipments;
@@ -22,8 +22,8 @@ test('a parcel that arrives again after four weeks in queues is not shipped agai
   expect(await countShipments()).toBe(1);
   expect(
     await countShipments({
-      find: 'timeoutMs: 0,',
-      replace: 'timeoutMs: 0, keepMs: 14 * 86_400_000,',
+      find: 'schema: Parcel,',
+      replace: 'schema: Parcel, keepMs: 14 * 86_400_000,',
     }),
   ).toBe(2);
 });

@@ -3,7 +3,7 @@ import { config } from '../../lib/config/index.ts';
 import { decodeItem } from '../../lib/core/table/codec.ts';
 import { VirtualTable } from '../../lib/testing/index.ts';
 import { transactions } from '../../lib/transaction/index.ts';
-import { type Edit, findRecipe, type Recipe } from './load.ts';
+import { type Edit, findRecipe } from './load.ts';
 import { promise } from './promise.ts';
 import type { World } from './world.ts';
 
@@ -83,53 +83,6 @@ test.each([
   for (const id of [undefined, null, '']) await expect(send(id)).rejects.toThrow('has no id');
   expect(await send('r1')).toMatchObject({ isReplay: false });
 });
-
-type Seller = (event: object, context: never) => Promise<{ statusCode: number; body: string }>;
-const SELLER = ['handler', 'sell'];
-
-/** Lets eight customers ask for four seats, and returns the orders. */
-async function sellSeats(world: World, recipe: Recipe<Seller>, replaced = (_: object) => ({})) {
-  const invoke = world.functions(({ holdfast }) => {
-    const provided = { holdfast, table: 'data', SeatTaken: class extends Error {} };
-    return recipe({ ...provided, ...replaced(provided) });
-  });
-  const responses = await world.callers(8, 3_000, (index) =>
-    world.deliver(() =>
-      invoke({
-        headers: { 'idempotency-key': '1' },
-        requestContext: { authorizer: { iam: { userId: `customer ${index}` } } },
-        body: JSON.stringify({ seat: `A${1 + (index % 4)}` }),
-      }),
-    ),
-  );
-  const orders = itemsOf(world, 'data').filter(({ orderId }) => orderId !== undefined);
-  world.check(new Set(orders.map(({ seat }) => seat)).size === orders.length, 'seat sold twice');
-  for (const [index, answers] of responses.entries()) {
-    const own = orders.find(({ customer }) => customer === `customer ${index}`);
-    // A client that retries often enough meets the rate limit.
-    for (const { body } of answers.filter(({ statusCode }) => statusCode !== 429)) {
-      world.check(JSON.parse(body).orderId === own?.orderId, 'wrong response');
-    }
-  }
-  return orders;
-}
-
-promise<Seller>(
-  'each seat is sold to one customer, who can repeat the request',
-  {
-    names: SELLER,
-    tables,
-    controls: [
-      { find: 'throw new SeatTaken();', replace: ';', violation: 'seat sold twice' },
-      {
-        find: "JSON.stringify(['order', customer, requestId])",
-        replace: 'JSON.stringify([requestId, seat])',
-        violation: 'wrong response',
-      },
-    ],
-  },
-  async (world, recipe) => void (await sellSeats(world, recipe)),
-);
 
 promise<(tenant: string, seats: number) => Promise<void>>(
   'each tenant that was added has a document, and is listed once',

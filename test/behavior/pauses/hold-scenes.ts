@@ -151,9 +151,10 @@ export const HOLD_SCENES: Record<string, Scene> = {
         inspectParts(own, { kind: 'slots', name: 'it' }).then(([first]) => first),
       ),
   ),
-  ...atBothAges('end in the tools', lock, async (own, { caller }, hold) => {
+  ...atBothAges('end in the tools', lock, async (own, { stage }, hold) => {
     await endHold(own, { kind: 'lock', name: 'it' }, hold.grant.id);
-    return caller.count('ending') > 0;
+    // The removal of a dead holder leaves a record too, with another cause.
+    return stage.table.snapshot().some(({ cause }) => cause === 'ended-by-force');
   }),
   ...atBothAges('end', lock, async (own, { caller }, hold) => {
     await own.lock('it').end(hold.grant.id);

@@ -36,7 +36,7 @@ describe('a document beside the latest release', () => {
       stage.table
         .snapshot()
         .filter(({ sk }) => `${sk}`.startsWith('version#'))
-        .map(({ edited }) => edited !== undefined);
+        .map(({ edited, editDigests }) => (edited ?? editDigests) !== undefined);
     const changes = [
       () => ours.publish({ on: true }),
       () => ours.update(() => ({ on: false })),
