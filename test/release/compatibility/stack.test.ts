@@ -49,11 +49,11 @@ function synthesize(folder: string, props: object, id = 'Holdfast'): Template {
   return app.synth().getStackByName('Stack').template;
 }
 
-/** Synthesizes the example of a package on that package, without bundling its functions. */
-async function synthesizeExample(folder: string): Promise<Template> {
+/** Synthesizes the example of one package on another, without bundling its functions. */
+async function synthesizeExample(folder: string, on: string): Promise<Template> {
   const outdir = temporaryFolder();
   const cwd = join(folder, 'examples/serverless');
-  const infra = JSON.stringify(join(folder, 'dist/infra/index.js'));
+  const infra = JSON.stringify(join(on, 'dist/infra/index.js'));
   const source = readFileSync(join(cwd, 'stack.ts'), 'utf8').replace("'holdfast/infra'", infra);
   const { code } = transformSync(source, { loader: 'ts', format: 'cjs' });
   const CDK_CONTEXT_JSON = JSON.stringify({ 'aws:cdk:bundling-stacks': [] });
@@ -105,9 +105,12 @@ describe('an update from the latest release', { timeout: 120_000 }, () => {
   });
 });
 
-it('keeps every resource of the example from the latest release', async () => {
-  const before = await synthesizeExample(RELEASED);
-  const after = await synthesizeExample(TODAY);
+it("keeps every resource of the latest release's example", async () => {
+  const before = await synthesizeExample(RELEASED, RELEASED);
+  const after = await synthesizeExample(RELEASED, TODAY);
   expect(replaced(before, after)).toEqual([]);
   expect(Object.keys(before.Resources).filter((id) => !(id in after.Resources))).toEqual([]);
+  // Today's example has other queues, as the changelog says, but the same data.
+  const types = replaced(before, await synthesizeExample(TODAY, TODAY));
+  expect(types.filter((type) => !/::(Queue|EventSourceMapping)$/.test(type))).toEqual([]);
 }, 120_000);

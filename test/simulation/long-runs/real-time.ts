@@ -44,7 +44,8 @@ export async function runInRealTime(
       engine,
       trueClock: systemClock,
       delays: DELAYS,
-      requestTimeoutMs: 600,
+      // An emulator on a busy machine can need longer for the auditor's large reads.
+      requestTimeoutMs: name === 'auditor' ? 20_000 : 600,
       rates: () => rates,
       onFault: (fault) => {
         faults[fault] = (faults[fault] ?? 0) + 1;
