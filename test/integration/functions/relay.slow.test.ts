@@ -6,8 +6,11 @@ import { json } from 'node:stream/consumers';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { afterAll, expect, test, vi } from 'vitest';
 import type { handler as relayHandler } from '../../../functions/relay/handler.ts';
-import { outbox, type SendOptions } from '../../../lib/api/outbox.ts';
+import { outbox } from '../../../lib/api/outbox.ts';
+import { writeAtomically } from '../../../lib/core/request/multi-item.ts';
+import { runtimeOf } from '../../../lib/core/runtime/runtime.ts';
 import { isRefusal } from '../../../lib/extras/outbox/relay.ts';
+import { storeMessage } from '../../../lib/extras/outbox/rows.ts';
 import { Holdfast } from '../../../lib/index.ts';
 import { startLocalTable } from '../../../lib/local/index.ts';
 import { transactions } from '../../../lib/transaction/index.ts';
@@ -53,9 +56,9 @@ const handler = await loadHandler<typeof relayHandler>('relay', {
   POWERTOOLS_METRICS_DISABLED: 'false',
 });
 
-async function send(name: string, message: string, options?: SendOptions): Promise<string> {
+async function send(name: string, message: string): Promise<string> {
   const shop = transactions(holdfast, { tables: {} });
-  return (await shop.transact((tx) => outbox(holdfast, name).send(tx, message, options))).value;
+  return (await shop.transact((tx) => outbox(holdfast, name).send(tx, message))).value;
 }
 
 async function readRows(name: string) {
@@ -102,8 +105,11 @@ test(
   "the bundled relay knows SQS's refusal, and reports its age without its body",
   SLOW,
   async () => {
-    const at = new Date(Date.now() - 600_000);
-    const id = await send('mails', 'ada@example.com'.repeat(100), { at });
+    // A timer that came due ten minutes ago.
+    const [id, timeMs] = ['overdue', Date.now() - 600_000];
+    const key = { namespace: 'default', name: 'mails', id, isTimed: true, timeMs };
+    const row = storeMessage(TABLE, key, JSON.stringify('ada@example.com'.repeat(100)));
+    await writeAtomically(runtimeOf(holdfast).client, [row], id);
     const [error, , age] = await invoke(SWEEP);
     expect(error).toMatchObject({ level: 'ERROR', outbox: 'default/mails', id });
     expect(age?.OldestDue).toBeGreaterThan(590_000);
