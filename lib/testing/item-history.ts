@@ -38,7 +38,7 @@ export class ItemHistory {
     const name = this.#nameOf(address);
     const past = this.#items.getOrInsertComputed(name, () => ({
       address,
-      images: [{ sinceMs: Number.NEGATIVE_INFINITY, item: before }],
+      images: [{ sinceMs: -Infinity, item: before }],
     }));
     past.images.push({ sinceMs: this.#clock.monotonicMs(), item: after });
     if (past.images.length > this.#versionsMax) past.images.shift();

@@ -1,6 +1,8 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
 import { runtimeOf } from '../../lib/core/runtime/runtime.ts';
+import { Attempt } from '../../lib/core/table/dynamo/attempt.ts';
 import type { DynamoConnection } from '../../lib/core/table/dynamo/connection.ts';
+import { routeOf } from '../../lib/core/table/dynamo/direct.ts';
 import { failureOfRead } from '../../lib/core/table/dynamo/errors.ts';
 import { logCall } from '../../lib/core/table/dynamo/request-log.ts';
 import { resolveTableName } from '../../lib/core/table/table-name.ts';
@@ -29,6 +31,12 @@ interface Metrics {
 const MINUTE_MS = 60_000;
 /** CloudWatch keeps data per minute for 15 days. */
 const MINUTES_MAX = 15 * 24 * 60;
+
+/**
+ * The service, in AWS's own addresses: `dynamodb.eu-west-1.amazonaws.com`, or with an account as
+ * `123456789012.ddb.eu-west-1.amazonaws.com`. An emulator may be called `dynamodb`, without region.
+ */
+const DYNAMODB = /^(dynamodb|\d+\.ddb)(?=(-fips)?\.[a-z]+-)/;
 
 /**
  * Returns the capacity that the table consumed in each of the last minutes, oldest first. The last
@@ -62,7 +70,7 @@ export async function usageOf(holdfast: Holdfast, minutes: number): Promise<read
       NextToken,
     };
     const { metrics } = await retry.send(() =>
-      logCall('GetMetricData', table, connection.metrics(table, input)).then(
+      logCall('GetMetricData', table, getMetricData(connection, table, input)).then(
         (response) => ({ metrics: response as Metrics }),
         (error) => ({ failure: failureOfRead({ error, table, sent: true }) }),
       ),
@@ -82,6 +90,34 @@ export async function usageOf(holdfast: Holdfast, minutes: number): Promise<read
     const at = startMs + minute * MINUTE_MS;
     return { at, readUnits: units.read.get(at) ?? 0, writeUnits: units.write.get(at) ?? 0 };
   });
+}
+
+/**
+ * Asks CloudWatch for metrics, without a package more for this one request. AWS has it next to
+ * DynamoDB, and emulators at the same address.
+ *
+ * @throws errors like the SDK's
+ */
+async function getMetricData(connection: DynamoConnection, table: string, input: object) {
+  const sender = await connection.loadSdk();
+  const attempt = new Attempt(undefined);
+  // Only a request through the client shows where the client sends requests.
+  const describe = { operation: 'describe', table, input: { TableName: table } } as const;
+  await sender.sendThroughClient(describe, attempt);
+  const route = routeOf(attempt);
+  if (route === undefined) throw new Error('the client does not sign its requests');
+  const request = route.request.clone();
+  request.hostname = request.hostname.replace(DYNAMODB, 'monitoring');
+  request.headers.host = request.headers.host?.replace(DYNAMODB, 'monitoring') ?? '';
+  const { credentials, requestHandler } = sender.client.config;
+  return sender.direct.call(
+    'GraniteServiceVersion20100801.GetMetricData',
+    input,
+    { request, region: route.region, service: 'monitoring' },
+    await credentials(),
+    requestHandler,
+    attempt,
+  );
 }
 
 /** CloudWatch reports the failure of one metric in a successful response, without its figures. */

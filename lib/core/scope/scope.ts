@@ -41,7 +41,7 @@ export class Scope {
 
   /** Milliseconds until the deadline, or 0. */
   remainingMs(): number {
-    return Number.POSITIVE_INFINITY;
+    return Infinity;
   }
 
   /** Makes the end of the scope wait for `work`. */

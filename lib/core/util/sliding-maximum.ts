@@ -11,7 +11,7 @@ export class SlidingMaximum {
   }
 
   push(atMs: number, value: number): void {
-    while ((this.#entries.at(-1)?.value ?? Number.POSITIVE_INFINITY) <= value) this.#entries.pop();
+    while ((this.#entries.at(-1)?.value ?? Infinity) <= value) this.#entries.pop();
     // A full list ignores smaller values, which only makes the bounds of the time wider.
     if (this.#entries.length < this.#entriesMax) this.#entries.push({ atMs, value });
   }

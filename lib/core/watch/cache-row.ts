@@ -27,7 +27,7 @@ export class CacheRow<Content> {
   readonly #runtime: Runtime;
   readonly #name: string;
   readonly #address: ItemAddress;
-  #deniedMs = Number.NEGATIVE_INFINITY;
+  #deniedMs = -Infinity;
 
   /** @param format names the layout of `Content`; another layout needs another name */
   constructor(runtime: Runtime, format: string, sources: readonly ItemAddress[]) {

@@ -33,7 +33,7 @@ export function afterRead<Head>(
   read: HeadRead<Head>,
 ): HeadState<Head> {
   const { head, revision, consistent, sentMs, receivedMs } = read;
-  const before = Number.NEGATIVE_INFINITY;
+  const before = -Infinity;
   const known = {
     head,
     revision,

@@ -18,7 +18,7 @@ export class StandbySweepers {
   #row: CacheRow<readonly number[]> | undefined;
   #isStandby = true;
   /** Monotonic time at which this process reads the row again. */
-  #reviewMs = Number.NEGATIVE_INFINITY;
+  #reviewMs = -Infinity;
 
   constructor(store: GroupStore) {
     this.#store = store;

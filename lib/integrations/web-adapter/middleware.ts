@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Holdfast } from '../../api/holdfast.ts';
 import { InvocationHolds } from '../../core/lambda/invocation-holds.ts';
+import { invocationsOf } from '../../core/lambda/invocations.ts';
 import { checkCall } from '../../core/runtime/check-call.ts';
 import { runtimeOf } from '../../core/runtime/runtime.ts';
 import { findContext } from './invocation.ts';
@@ -31,9 +32,9 @@ export function webAdapter(
     const { ended, broken, send } = holdBack(response);
     const awaitReleases = async () => {
       await broken;
-      await Promise.all(
-        InvocationHolds.ofCurrent(runtime).map((hold) => hold.state.whenReleased()),
-      );
+      const { invocation } = invocationsOf(runtime);
+      const holds = invocation?.isWrapped ? InvocationHolds.of(runtime, invocation).holds : [];
+      await Promise.all(holds.map((hold) => hold.state.whenReleased()));
     };
     const serve = holdfast.handler(() => {
       next();

@@ -86,7 +86,7 @@ export class LaggingCopy {
 
   /** Makes all writes so far due. */
   catchUp(): void {
-    for (const each of this.#pending) each.dueMs = Number.NEGATIVE_INFINITY;
+    for (const each of this.#pending) each.dueMs = -Infinity;
   }
 
   /** Deletes all items, also those that haven't arrived. */

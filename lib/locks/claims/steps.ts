@@ -1,6 +1,7 @@
 /** The steps that claims add to a transaction. Those on one row build on each other. */
 
 import type { TableTime } from '../../core/request/table-clock.ts';
+import { requireTime } from '../../core/request/time.ts';
 import type { JoiningStep, Plan, StepHost } from '../../core/runtime/joining.ts';
 import type { Statement } from '../../core/table/engine.ts';
 import { InvalidArgumentError } from '../../core/util/errors.ts';
@@ -136,7 +137,7 @@ function stepOf<Value>(
     isRepeatable: true,
     plan: async (item, earlier) => {
       if (!time.isKnown) await store.read(host.signal);
-      const now = time.sure(title);
+      const now = requireTime(time, title);
       const seen = rows.rowOf(item);
       const put = earlier?.kind === 'put' ? earlier : undefined;
       const current = put === undefined ? seen : rows.rowOf(put.item);

@@ -159,7 +159,7 @@ export class MemoryTables {
   query(request: Query): QueryResult {
     return this.#respond('query', () => {
       const table = this.#tableOf(request);
-      const { limit = Number.POSITIVE_INFINITY } = request;
+      const { limit = Infinity } = request;
       if (limit < 1) throw new InvalidRequest('Limit must be greater than or equal to 1');
       const { partitionKey, matches } = readKeyCondition(request, table.keyNames);
       const target = { table, place: { partition: partitionOf(partitionKey) } };

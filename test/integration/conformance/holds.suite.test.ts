@@ -1,5 +1,6 @@
 import { afterEach, describe, expect, test, vi } from 'vitest';
-import { markEnding, resize, revokeEntry } from '../../../lib/core/hold/row/busy-statements.ts';
+import { resize } from '../../../lib/core/hold/row/busy-resize.ts';
+import { markEnding, revokeEntry } from '../../../lib/core/hold/row/busy-statements.ts';
 import type { Holder, Row } from '../../../lib/core/hold/row/rows.ts';
 import { checkIn } from '../../../lib/core/hold/row/statements.ts';
 import { counterOf, draw, ticketOf } from '../../../lib/core/hold/row/tickets.ts';

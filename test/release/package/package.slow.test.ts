@@ -16,7 +16,7 @@ import { describeShopSettings } from './shop-settings-cases.ts';
  * A guard against an accidental import: see contributing/decisions/core-size.md. For comparison,
  * the parts of the AWS SDK that a program on DynamoDB needs are 158 KB by the same measure.
  */
-const CORE_GZIP_BYTES_MAX = 68_100;
+const CORE_GZIP_BYTES_MAX = 67_500;
 
 const manifest = JSON.parse(readFileSync('package.json', 'utf8')) as {
   readonly bin: { readonly holdfast: string };

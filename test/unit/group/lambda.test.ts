@@ -32,12 +32,11 @@ describe('a group in Lambda mode', () => {
     const a = begin(stage, 'a');
     const { cleanups } = runtimeOf(a.holdfast).scope;
     const holds = holdsOf(runtimeOf(a.holdfast));
-    const beginSession = holds.beginSession.bind(holds);
+    const shareSession = holds.shareSession.bind(holds);
     const sessions: WeakRef<Session>[] = [];
-    holds.beginSession = async (...terms) => {
-      const session = await beginSession(...terms);
+    holds.shareSession = (session) => {
       sessions.push(new WeakRef(session));
-      return session;
+      return shareSession(session);
     };
     for (let invocation = 0; invocation < 5; invocation += 1) {
       a.holdfast.beginInvocation({ getRemainingTimeInMillis: () => 10_000 });

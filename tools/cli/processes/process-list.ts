@@ -23,7 +23,7 @@ export interface ListedProcess {
 const MASKS_FIELD = 30;
 const PS_COLUMNS = ['pid', 'ppid', 'pgid', 'stat', 'comm'].flatMap((name) => ['-o', `${name}=`]);
 /** Detached, so that `ps` neither counts as part of a command nor gets the command's signals. */
-const PS_OPTIONS = { detached: true, maxBuffer: Number.POSITIVE_INFINITY };
+const PS_OPTIONS = { detached: true, maxBuffer: Infinity };
 
 /** Lists the processes of this machine by id. Empty if there is neither `/proc` nor `ps`. */
 export function listProcesses(): ReadonlyMap<number, ListedProcess> {

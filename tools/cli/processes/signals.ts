@@ -25,7 +25,7 @@ const SHELL = /^-?(a|ba|da|k|z)?sh$/;
 /** Recognizes the copies of one kind of signal. Node does not tell who has sent a signal. */
 export class CopyFilter {
   readonly #forwarders: number;
-  #originalAtMs = Number.NEGATIVE_INFINITY;
+  #originalAtMs = -Infinity;
   #copies = 0;
 
   /** @param forwarders number of processes that get each signal too, and pass it on */
@@ -46,7 +46,7 @@ export class CopyFilter {
 
 const listeners = new Set<Listener>();
 let isListening = false;
-let terminatedAtMs = Number.NEGATIVE_INFINITY;
+let terminatedAtMs = -Infinity;
 
 /** Calls `listener` once for each request to stop. Without listeners, one ends the process. */
 export function onStop(listener: Listener): Disposable {

@@ -56,7 +56,7 @@ function Published({ name, head, readers, refresh }: PublishedProps) {
   // Versions never change, so the history is only read again when the head has.
   const seen = `${head.id} ${head.revision}`;
   const limit = Math.max(wanted, reach);
-  const live = useLive('history', { name, head: seen, limit }, () => Number.POSITIVE_INFINITY);
+  const live = useLive('history', { name, head: seen, limit }, () => Infinity);
   const { data: { versions: history = [], isCut = false } = {}, failure } = live;
   const applied = history.find(({ version }) => version === inEffect);
   // Shows the previous version until the history includes the one just published. Otherwise, an

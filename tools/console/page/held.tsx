@@ -326,6 +326,6 @@ function isBlocking(resource: HeldResource): boolean {
  * move while the user is about to click.
  */
 function byUrgency(one: HeldResource, other: HeldResource): number {
-  const since = ({ holders }: HeldResource) => holders[0]?.since ?? Number.POSITIVE_INFINITY;
+  const since = ({ holders }: HeldResource) => holders[0]?.since ?? Infinity;
   return Number(isBlocking(other)) - Number(isBlocking(one)) || since(one) - since(other);
 }

@@ -92,7 +92,7 @@ export function SessionDetails({
         <h2>
           Holds <span class="soft">{holds.length}</span>
         </h2>
-        <Holds session={session} most={Number.POSITIVE_INFINITY} />
+        <Holds session={session} most={Infinity} />
       </section>
       {group !== undefined && (
         <p>

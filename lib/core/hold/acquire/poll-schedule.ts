@@ -51,7 +51,7 @@ const GUESSED_ROUND_TRIP_MS = 5;
 /** Speed of a queue, remembered from one acquisition to the next. */
 export class GrantRate {
   readonly #samples: number[] = [];
-  #heldMs = Number.POSITIVE_INFINITY;
+  #heldMs = Infinity;
 
   /**
    * Time from one grant to the next. The minimum of the last few, not their mean: a waiter that
@@ -81,7 +81,7 @@ export class PollSchedule {
   readonly #grantRate: GrantRate;
   readonly #beganMs: number;
   /** Best place so far. 0 is the front. */
-  #place = Number.POSITIVE_INFINITY;
+  #place = Infinity;
   /** `undefined` outside the queue. */
   #joined: { readonly place: number; readonly atMs: number } | undefined;
   #movedAtMs: number;

@@ -19,7 +19,7 @@ export async function convertGrant(
   // When giving up units, note the smaller number before sending. Even a request that fails may
   // still arrive, and others could then take those units.
   grant.limitUnits(units);
-  let asked = Number.POSITIVE_INFINITY;
+  let asked = Infinity;
   const plan = (own: Holder, row: Row) => {
     const waiters = liveWaiters(row, undefined, grant.row.known.time);
     const isFree = row.free + own.units >= units && waiters.length === 0;

@@ -76,7 +76,7 @@ export const SHARING_MUTANTS = [
     realBug: 'a turn never ends, so the other processes never get a unit',
     file: 'lib/extras/sharing/quota-seat.ts',
     find: 'runtime.client.clock.monotonicMs() + SLICE_MS',
-    replace: 'Number.POSITIVE_INFINITY',
+    replace: 'Infinity',
   },
   {
     name: 'quota-used-units-released',

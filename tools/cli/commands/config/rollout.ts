@@ -41,7 +41,7 @@ async function warnIfNoteDropped(
     return warnOfDroppedNote(terminal, ORDERS_WITH_NOTES);
   // The order has just read or written the head, so this sends no request.
   const { table, poller } = chainOf(runtimeOf(holdfast), name);
-  const { state } = await table.send(() => poller.recent(Number.POSITIVE_INFINITY));
+  const { state } = await table.send(() => poller.recent(Infinity));
   const { outcome } = state.head;
   if (outcome !== undefined && outcome.note !== note) {
     warnOfDroppedNote(terminal, `the rollout was ${outcome.state} already`);

@@ -1,0 +1,55 @@
+/** The statement that resizes a busy semaphore, for the reason that `busy-statements.ts` gives. */
+import type { ItemAddress, WriteStatement } from '../../table/engine.ts';
+import { updateOf, updateText } from '../../table/statement.ts';
+import { REVISING } from './busy-statements.ts';
+import { type Row, sizesOf } from './rows.ts';
+import { earlierSizesOf, NEVER } from './statements.ts';
+
+/** A resize that is under way for longer than this is refused, if the row is still in use. */
+const RESIZE_VALID_MS = 5_000;
+
+/**
+ * The size is still the one that was seen, so adding the difference gives the right one.
+ *
+ * - `resizedAt`: no resize has come between. So a second copy does not add it twice.
+ * - `sizes[0]`: the same, for a row from 1.0.0-rc.3, which has `sizes` but no `resizedAt`.
+ * - `changedAt`: limits how late a copy of the request can still apply.
+ */
+const SAME_SIZE =
+  '(attribute_not_exists(resizedAt) OR resizedAt <= :seen) AND ' +
+  '(attribute_not_exists(#sizes) OR #sizes[0] = :previous) AND changedAt <= :validUntil';
+const CONFIRMING = `SET resizedAt = revision + :one, ${REVISING}`;
+
+/** Keeps the size, and makes DynamoDB refuse earlier resizes that are still under way. */
+const CONFIRM_SIZE = updateText(CONFIRMING, SAME_SIZE);
+
+/** `free >= :removed`: no more is held than exists. */
+const RESIZE = updateText(
+  `${CONFIRMING}, #free = #free + :growth, #sizes = :sizes, #declared = :declared, ` +
+    'keep = :never, #ttl = :never, changedAt = :now',
+  `${SAME_SIZE} AND #free >= :removed`,
+);
+
+/** Returns `undefined` if it needs the units of dead holders, which only an `amend` removes. */
+export function resize(
+  address: ItemAddress,
+  row: Row,
+  growth: number,
+  now: number,
+): WriteStatement | undefined {
+  if (row.free + growth < 0) return undefined;
+  const values = {
+    ':one': 1,
+    ':event': 'resized',
+    ':seen': row.revision,
+    ':previous': sizesOf(row)[1] ?? 0,
+    ':validUntil': Math.max(now, row.changedAt) + RESIZE_VALID_MS,
+    ':growth': growth,
+    ':removed': Math.max(0, -growth),
+    ':sizes': earlierSizesOf(row),
+    ':declared': row.declared,
+    ':never': NEVER,
+    ':now': now,
+  };
+  return updateOf(address, growth === 0 ? CONFIRM_SIZE : RESIZE, {}, values);
+}
