@@ -8,7 +8,7 @@ import { Servers } from './servers.ts';
 procedure(
   'an import, advanceTo, start, and ordered repeat no number',
   {
-    // Plays docs/features/naming.md, "Number tickets or orders".
+    // Plays docs/features/naming.md, "Number tickets or orders", and the comment of `advanceTo`.
     faults: { duplicated: 0.2, 'answer-lost': 0.05 },
     slowMs: 10_000,
     controls: [{ variation: 'uses the skipped numbers', violation: 'a number repeats' }],
