@@ -115,9 +115,15 @@ export class UntidyWorkload implements Workload {
       void client.engine.write({ kind: 'delete', table: 'memory', key });
     } else {
       this.#traffic.ends += 1;
-      const immediate = client.random.chance(0.3);
-      record.ending(probe, holder.id, immediate);
-      await holdfast[kind]('it').end(holder.id, { immediate });
+      const end = (immediate: boolean) => {
+        record.ending(probe, holder.id, immediate);
+        return holdfast[kind]('it').end(holder.id, { immediate });
+      };
+      await end(client.random.chance(0.3)).catch((error) => {
+        // An operator insists if the holder can't be told.
+        if (error?.argument !== 'immediate') throw error;
+        return end(true);
+      });
     }
   }
 
