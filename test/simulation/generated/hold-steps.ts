@@ -120,9 +120,15 @@ async function using(step: Using, scope: Scope): Promise<void> {
       await runCallback(body, nested.scope, held, { name, span }).finally(nested.end);
       return held;
     };
+    const ended = () => {
+      const isLeft = (each: Tenure) =>
+        each.hasLeftConversion || world.tenures.isConversionOpen(each);
+      if (held?.tenures.some(isLeft)) expects.push('invalid-argument');
+      nested.end();
+    };
     const opened = open(world.library, instance.holdfast, resource);
     return world.calls.make({ name, span, expects, timeoutMs: options.timeoutMs }, () =>
-      opened.using(callback, options, { reentrant: isReentrant }).finally(nested.end),
+      opened.using(callback, options, { reentrant: isReentrant }).finally(ended),
     );
   });
   const what = `${name} of ${instance.host.label}`;
@@ -213,7 +219,7 @@ function continueAs(resource: Resource, hold: AnyHold, scope: Scope, origin: Ten
   for (const tenure of held.tenures) {
     tenure.origin = origin;
     origin.successor = tenure;
-    // The conversion itself can make the function throw, before its caller has the new hold.
+    // The conversion itself can end the function, before its caller has the new hold.
     if (tenure.abandonedAtMs !== NEVER && !tenure.isVisible) scope.world.tenures.drop(tenure);
   }
   return held;

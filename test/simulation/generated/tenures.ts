@@ -27,6 +27,8 @@ export class Tenure {
   successor: Tenure | undefined;
   /** True if the outermost callback has thrown. */
   hasThrown = false;
+  /** True if its work has ended while the program still relied on a hold that it was converted into. */
+  hasLeftConversion = false;
   /** The latest end that `remainingMs()` has promised. */
   promisedUntilMs = 0;
   /** End of its own outermost callback. */
@@ -59,11 +61,12 @@ export class Tenure {
     return this.isVisible || this.hold === undefined ? NEVER : this.span.forgottenAtMs;
   }
 
-  /** End of the outermost callback. A converted hold is that callback's only if it has thrown. */
+  /** End of the outermost callback. A converted hold is that callback's only if `using` throws. */
   get abandonedAtMs(): number {
     let first: Tenure = this;
     while (first.origin !== undefined) first = first.origin;
-    return first === this || first.hasThrown ? first.orphanedAtMs : NEVER;
+    const isReleasedByUsing = first === this || first.hasThrown || first.hasLeftConversion;
+    return isReleasedByUsing ? first.orphanedAtMs : NEVER;
   }
 
   /** From then on, its lease may have run out. */
@@ -148,11 +151,17 @@ export class Tenures {
     this.drop(tenure);
   }
 
-  /** Its callbacks and their calls have ended. After a throw, so has what it was converted into. */
+  /** Its callbacks and their calls have ended, so `using` also releases what it was converted into. */
   endWork(tenure: Tenure): void {
     this.end(tenure);
-    if (!tenure.hasThrown) return;
+    tenure.hasLeftConversion ||= this.isConversionOpen(tenure);
     for (let next = tenure.successor; next !== undefined; next = next.successor) this.end(next);
+  }
+
+  /** True while the program relies on a hold that this one was converted into, or is about to get it. */
+  isConversionOpen({ hold, successor }: Tenure): boolean {
+    if (successor === undefined) return hold?.ended?.reason === 'converted';
+    return this.#open.has(successor) || this.isConversionOpen(successor);
   }
 
   /** Like {@link end}, for a hold that the library has already ended on request. */
