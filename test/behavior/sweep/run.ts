@@ -39,6 +39,7 @@ export interface Observation {
 
 interface SentRequest {
   readonly isRead: boolean;
+  readonly options: object;
   readonly atMs: number;
 }
 
@@ -121,8 +122,10 @@ class Run {
   #recordRequests(sent: SentRequest[]): void {
     const { stage, process } = this.#trial;
     // This rule matches no request, and only watches them.
-    process.network.onNext(FAULTS['request lost'], ({ operation }) => {
-      sent.push({ isRead: READS.includes(operation), atMs: stage.clock.monotonicMs() });
+    process.network.onNext(FAULTS['request lost'], ({ operation, options }) => {
+      // The halves of a torn query have one `options`, because the library has sent one request.
+      const atMs = sent.find((each) => each.options === options)?.atMs ?? stage.clock.monotonicMs();
+      sent.push({ isRead: READS.includes(operation), options, atMs });
       return false;
     });
   }
