@@ -7,7 +7,7 @@ import { SeededRandom } from './seeded-random.ts';
 
 /** A response during initialization, and the time that it took. */
 interface RecordedResponse {
-  /** The operation, and the item that a `get` asked for. */
+  /** The operation, and the key of its item. */
   readonly request: string;
   readonly latencyMs: number;
   readonly response: unknown;
@@ -56,7 +56,10 @@ export class Sandbox {
       startTimer: (...call) => this.process.startTimer(...call),
     };
     this.engine = intercept(engine, ({ operation, request }, next) =>
-      this.#send(operation === 'get' ? `get ${JSON.stringify(request.key)}` : operation, next),
+      this.#send(
+        'key' in request ? `${operation} ${JSON.stringify(request.key)}` : operation,
+        next,
+      ),
     );
   }
 

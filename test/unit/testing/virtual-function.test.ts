@@ -106,6 +106,25 @@ describe('a virtual function', () => {
     expect(table.capacity.bill().writeUnits).toBe(3);
   });
 
+  test("never gives a copy's write the response to the original's write of another item", async () => {
+    const table = new VirtualTable();
+    let starts = 0;
+    const fn = table.function(
+      'fn',
+      async ({ holdfast }) => {
+        // A pause can make a copy send other requests than the original. This name stands for that.
+        const lock = holdfast.lock(`init-${starts++}`);
+        const outcome = await lock.acquire({ leaseMs: 60_000, timeoutMs: 2_000 }).then(
+          () => 'acquired',
+          () => 'no response',
+        );
+        return () => outcome;
+      },
+      { snapshot: true },
+    );
+    expect(await table.clock.run(fn.invoke({}))).toBe('no response');
+  });
+
   test.each([false, true])('initializes again after a failure, snapshot: %s', async (snapshot) => {
     const table = new VirtualTable();
     let starts = 0;
