@@ -38,11 +38,12 @@ export function createLoop(kind: Kind, { holdfast }: VirtualEnvironment, steps: 
     const read = (): Order => JSON.parse(body);
     if (read().id === undefined) throw new Error('the order has no id');
     const [key, fingerprint] = [`bill/${read().id}`, read()];
-    const commit = () => db.transact((tx) => steps.write(tx, read()), { key, fingerprint, keepMs });
-    if (kind === 'transaction') return commit();
+    const commit = (key: string) =>
+      db.transact((tx) => steps.write(tx, read()), { key, fingerprint, keepMs });
+    if (kind === 'transaction') return commit(key);
     const work = async () => {
       await steps.work(read());
-      if (kind === 'once-and-commit') await commit();
+      if (kind === 'once-and-commit') await commit(`/commit/${key}`);
     };
     return once(holdfast, key, work, { fingerprint, keepMs, ignoreResult: true });
   };
