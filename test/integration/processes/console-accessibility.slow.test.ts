@@ -96,4 +96,16 @@ describe('the focus in the console', { timeout: TIME_LIMIT_MS }, () => {
       expect(await focused(page).textContent()).toMatch(near);
     }
   });
+
+  it("stays in the view when a lock's only holder goes, and its part of the page is hidden", async () => {
+    const { colleague, open } = await startScene(browser);
+    const hold = await colleague.lock('deploy').acquire();
+    const page = await open('held/lock/deploy');
+    await page.getByRole('button', { name: 'Release…' }).focus();
+    await hold.release();
+    await page.locator('.holder').waitFor({ state: 'detached' });
+    expect(await focused(page).count()).toBe(1);
+    expect(await focused(page).evaluate((element) => element.tagName)).not.toBe('MAIN');
+    expect(await page.pageErrors()).toEqual([]);
+  });
 });

@@ -20,7 +20,8 @@ export function useFocusKeeper(container: RefObject<HTMLElement | null>): void {
         ({ target, removedNodes }) =>
           target.isConnected && [...removedNodes].some((node) => path.includes(node)),
       );
-      if (removal !== undefined) moveFocus(findSuccessor(removal));
+      const successor = removal && findSuccessor(removal.target, removal.previousSibling);
+      if (successor !== undefined) moveFocus(successor);
     });
     observer.observe(container.current as HTMLElement, { childList: true, subtree: true });
     addEventListener('focusin', follow);
@@ -31,14 +32,21 @@ export function useFocusKeeper(container: RefObject<HTMLElement | null>): void {
   }, []);
 }
 
-/** Returns the element in the place of a removed one, or else the one before it, or their parent. */
-function findSuccessor({ target, previousSibling }: MutationRecord): HTMLElement {
-  const siblings = [...target.childNodes];
-  const place = siblings.indexOf(previousSibling as ChildNode) + 1;
-  const nearest = [...siblings.slice(place), ...siblings.slice(0, place).reverse(), target];
-  return nearest.find(
-    (node) => node instanceof HTMLElement && node.checkVisibility(),
-  ) as HTMLElement;
+/**
+ * Returns the visible element in the place of a removed one, or else one before it, or their parent.
+ * A parent can be hidden once it is empty, so the search then goes on around that parent.
+ */
+function findSuccessor(parent: Node, previousSibling: Node | null): HTMLElement | undefined {
+  const siblings: readonly Node[] = [...parent.childNodes];
+  const place = siblings.indexOf(previousSibling as Node) + 1;
+  const nearest = [...siblings.slice(place), ...siblings.slice(0, place).reverse(), parent];
+  const visible = nearest.find(isVisible);
+  if (visible !== undefined || parent.parentNode === null) return visible;
+  return findSuccessor(parent.parentNode, parent);
+}
+
+function isVisible(node: Node): node is HTMLElement {
+  return node instanceof HTMLElement && node.checkVisibility();
 }
 
 function moveFocus(place: HTMLElement): void {
