@@ -92,6 +92,7 @@ describe('the console after a death', { timeout: TIME_LIMIT_MS }, () => {
     breakLine(() => 'cut');
 
     await jobs.getByRole('row', { name: /^nightly.* died the process/ }).waitFor(AFTER_A_LEASE);
+    expect(await jobs.getByRole('main').textContent()).toMatch(/died on victim, started \d/);
     await jobs.getByRole('link', { name: /^Schedules ?!/ }).waitFor();
     await page.getByRole('row', { name: /^api .*colleague and 1 more ?1 dead/ }).waitFor();
     await page.getByRole('link', { name: 'api' }).click();
@@ -102,6 +103,18 @@ describe('the console after a death', { timeout: TIME_LIMIT_MS }, () => {
     await dead.waitFor({ state: 'detached' });
     const { holders } = await semaphore(colleague, 'api', { permits: 3 }).explain();
     expect(holders).toMatchObject([{ label: 'colleague' }]);
+  });
+
+  it('promises no session to a holder that died before it had one', async () => {
+    allowWarning('HOLDFAST_HOLD_LOST');
+    allowWarning('HOLDFAST_STILL_RUNNING');
+    const { join, open } = await startScene(browser);
+    const { holdfast: victim, breakLine } = await join('victim');
+    await victim.lock('deploy').acquire({ leaseMs: 5_000 });
+    breakLine(() => 'cut');
+    const dead = (await open('held/lock/deploy')).locator('li.dead');
+    await dead.waitFor(AFTER_A_LEASE);
+    expect(await dead.textContent()).toContain('Sessionnone');
   });
 
   it('tells the current lease of a frozen holder, until that holder is gone', async () => {

@@ -210,11 +210,7 @@ function Holder({ resource, holder, hasDied, refresh }: HolderProps) {
         <dt>Session</dt>
         <dd>
           {session === undefined ? (
-            <span class="soft">
-              {holder.needsImmediate
-                ? 'none, because nothing renews it'
-                : 'starts after a few seconds'}
-            </span>
+            <span class="soft">{explainMissingSession(holder, hasDied)}</span>
           ) : (
             <a href={linkTo('session', session)}>
               <Name text={session} />
@@ -299,4 +295,9 @@ function EndChoice({ holder: { needsImmediate } }: Pick<HolderProps, 'holder'>) 
       </label>
     </>
   );
+}
+
+function explainMissingSession({ needsImmediate }: HolderView, hasDied: boolean): string {
+  if (needsImmediate) return 'none, because nothing renews it';
+  return hasDied ? 'none' : 'starts after a few seconds';
 }
