@@ -39,7 +39,7 @@ export interface Observation {
 
 interface SentRequest {
   readonly isRead: boolean;
-  readonly options: object;
+  readonly options: object | undefined;
   readonly atMs: number;
 }
 
