@@ -3,12 +3,11 @@
  *
  *   npm run dump -- 1.0.0 v1.0.0
  */
-import { existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { findCommit } from '../../support/git/commits.ts';
-import { type Contents, FORMAT_0_RELEASE, pathOfDump, writeDump } from './dump.ts';
-import { writeFormat0 } from './format-0/write.ts';
+import { pathOfDump, writeDump } from './dump.ts';
 import { loadRelease } from './load-release.ts';
 import { writeDirectory } from './local-directory.ts';
 import { writeFeatures } from './scenes.ts';
@@ -22,18 +21,13 @@ if (existsSync(path)) refuse(`${path} exists, and a dump is never rewritten.`);
 const commit = findCommit(revision);
 const loaded = loadRelease(commit);
 if (loaded.version !== release) refuse(`${revision} has the version ${loaded.version}.`);
-writeDump({ release, commit, ...(await writeContents(release)) });
+const directory = mkdtempDisposableSync(join(tmpdir(), 'holdfast-dump-'));
+process.on('exit', () => directory.remove());
+const rows = await writeFeatures(loaded);
+writeDump({ release, commit, ...rows, files: await writeDirectory(loaded, directory.path) });
 console.log(`Wrote ${path}.`);
 // The release's processes are still at work.
 process.exit(0);
-
-async function writeContents(version: string): Promise<Contents> {
-  if (version === FORMAT_0_RELEASE) return { ...(await writeFormat0(loaded)), files: {} };
-  const directory = mkdtempSync(join(tmpdir(), 'holdfast-dump-'));
-  process.on('exit', () => rmSync(directory, { recursive: true, force: true }));
-  const rows = await writeFeatures(loaded, version);
-  return { ...rows, files: await writeDirectory(loaded, directory) };
-}
 
 function refuse(message: string): never {
   console.error(message);

@@ -74,7 +74,7 @@ describe.each(RELEASES)('the dump of %s', SLOW_MACHINE, (release) => {
 test("today's code writes a dump with every feature, which opens", SLOW_MACHINE, async () => {
   const folder = makeProject({});
   const release = 'today';
-  writeDump({ release, commit: '', files: {}, ...(await writeFeatures(library, release)) }, folder);
+  writeDump({ release, commit: '', files: {}, ...(await writeFeatures(library)) }, folder);
   const rows = readDump(release, folder);
   expect(Object.keys(rows.answers)).toEqual(Object.keys(FEATURES));
   expect(await openFeatures({ library, release, rows })).toEqual({});
@@ -83,7 +83,7 @@ test("today's code writes a dump with every feature, which opens", SLOW_MACHINE,
 describe('controls', () => {
   test('each feature fails without its rows', SLOW_MACHINE, async () => {
     const release = 'today';
-    const rows = { ...(await writeFeatures(library, release)), tables: {} };
+    const rows = { ...(await writeFeatures(library)), tables: {} };
     const errors = await openFeatures({ library, release, rows });
     // The rows of these two must mean the same as no row.
     const passing = Object.keys(rows.answers).filter((name) => !(name in errors));

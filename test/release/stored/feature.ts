@@ -19,7 +19,6 @@ export interface Instance {
 
 /** A table in virtual time, and the release that runs on it. */
 export interface Scene {
-  /** An earlier release has today's types, but lacks what is newer. */
   readonly library: Library;
   readonly start: (label: string, options?: ProcessOptions) => Instance;
   readonly sleep: (durationMs: number) => Promise<void>;
@@ -43,8 +42,6 @@ export interface Reader extends Scene {
 }
 
 export interface Feature<Answers = unknown> {
-  /** The number of the first candidate that has it. @default 1 */
-  readonly since?: number;
   /** How long before the dump `write` begins. @default two minutes */
   readonly leadMs?: number;
   /** Runs on the release. What it leaves running is killed. It returns JSON. */

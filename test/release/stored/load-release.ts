@@ -1,23 +1,15 @@
-import { existsSync, mkdirSync, readFileSync, rmSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import { buildSync } from 'esbuild';
 import type { handler } from '../../../functions/garbage/handler.ts';
 import type { Library } from '../../mutation/load.ts';
 import { extract } from '../../support/git/commits.ts';
-import { FORMAT_0_RELEASE } from './dump.ts';
 
 /** The entry points that store something. */
 const ENTRY_POINT =
   /^\.(\/(config|group|http|local|naming|once|outbox|rate-limit|recipes|schedule|sharing|transaction))?$/;
 
-/** Where releases have had `runtimeOf`, which the sentinel needs. */
-const RUNTIMES = ['core/runtime/runtime', 'runtime/runtime', 'hold/runtime', 'runtime'];
-
-/** Releases up to 1.0.0-rc.25 lack it. */
-const RELAY = './functions/relay/router.ts';
-
-/** An earlier release has today's types, but lacks what is newer. */
 export interface LoadedRelease extends Library {
   readonly version: string;
   /** The function reads its settings from the environment when it is loaded. */
@@ -37,16 +29,13 @@ export function loadRelease(commit: string): LoadedRelease {
   const entryPoints = Object.entries<{ default: string }>(exports)
     .filter(([name]) => ENTRY_POINT.test(name))
     .map(([, paths]) => `export * from '${paths.default.replace(/dist\/(.*)\.js$/, '$1.ts')}';`);
-  const runtime = RUNTIMES.map((path) => `./lib/${path}.ts`).find((path) =>
-    existsSync(join(folder, path)),
-  );
   const functions = [
-    `export { runtimeOf } from '${runtime}';`,
+    "export { runtimeOf } from './lib/core/runtime/runtime.ts';",
     "export { partsOf, serve } from './functions/sentinel/serve.ts';",
     "export const loadGarbageFunction = () => require('./functions/garbage/handler.ts');",
-    ...(existsSync(join(folder, RELAY)) ? [`export { Router } from '${RELAY}';`] : []),
+    "export { Router } from './functions/relay/router.ts';",
   ];
-  const contents = [...entryPoints, ...(version === FORMAT_0_RELEASE ? [] : functions)].join('\n');
+  const contents = [...entryPoints, ...functions].join('\n');
   const outfile = join(folder, 'release.cjs');
   buildSync({
     stdin: { contents, resolveDir: folder },

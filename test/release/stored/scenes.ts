@@ -9,12 +9,12 @@ import { DAY_MS, type Feature, MINUTE_MS, type Scene, TABLE, TABLES } from './fe
 import { candidateOf, FEATURES } from './features.ts';
 
 /** Between two due times of a job that runs every five minutes. */
-export const DUMPED_AT = Date.parse('2030-03-17T19:02Z');
+const DUMPED_AT = Date.parse('2030-03-17T19:02Z');
 
 export type Rows = Omit<Contents, 'files'>;
 
-/** Lets a release use each feature that it has, and returns the table with its processes at work. */
-export async function writeFeatures(library: Library, release: string): Promise<Rows> {
+/** Lets a release use each feature, and returns the table with its processes at work. */
+export async function writeFeatures(library: Library): Promise<Rows> {
   const stage = new Stage(library, TABLES);
   const scene = sceneOf(stage, library);
   const until = (beforeMs: number) => scene.sleep(DUMPED_AT - beforeMs - scene.now());
@@ -24,14 +24,14 @@ export async function writeFeatures(library: Library, release: string): Promise<
     await scene.sleep(durationMs);
     network.heal();
   };
-  const writing = Object.entries(FEATURES)
-    .filter(([, { since = 1 }]) => since <= candidateOf(release))
-    .map(async ([name, { leadMs = 2 * MINUTE_MS, write }]) => {
+  const writing = Object.entries(FEATURES).map(
+    async ([name, { leadMs = 2 * MINUTE_MS, write }]) => {
       await until(leadMs);
       const answers = await write({ ...scene, isolate, awaitLastSecond: () => until(1_000) });
       if (scene.now() > DUMPED_AT) throw new Error(`${name} needs a longer leadMs`);
       return [name, answers ?? null] as const;
-    });
+    },
+  );
   const answers = Object.fromEntries(await stage.run(Promise.all(writing), DAY_MS));
   await stage.advance(DUMPED_AT - scene.now());
   const tables = [TABLE, ...Object.keys(TABLES)].map((name) => [name, stage.tables.itemsOf(name)]);

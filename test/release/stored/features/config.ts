@@ -58,7 +58,6 @@ export const CONFIG = {
   }),
 
   'a document that keeps ten versions': feature({
-    since: 4,
     async write({ library, start, sleep }) {
       const document = library.config(start('trimmer').holdfast, 'trimmed', { versions: 10 });
       for (let value = 1; value <= 20; value += 1) await document.publish(value);
@@ -139,7 +138,6 @@ export const CONFIG = {
   }),
 
   'a version that has replaced an aborted rollout': feature({
-    since: 2,
     async write(writer) {
       const document = await startRollout(writer, 'replaced');
       await document.rollout.abort();
@@ -177,7 +175,6 @@ export const CONFIG = {
   }),
 
   'a document that was edited since its last file': feature({
-    since: 23,
     async write({ library, start }) {
       const switches = library.config(start('editor').holdfast, 'switches');
       await switches.publish({ payouts: true, uploads: 1 });
@@ -197,7 +194,6 @@ export const CONFIG = {
   }),
 
   'a document whose edits have removed a key and an element': feature({
-    since: 25,
     async write({ library, start }) {
       const providers = library.config(start('editor').holdfast, 'providers');
       await providers.publish({ key: 'secret', names: ['a', 'c'] });

@@ -35,7 +35,6 @@ export const EXPORTS = {
   }),
 
   'an exported slot, and a permit that a dead process has borrowed': feature({
-    since: 2,
     async write({ library, start }) {
       const { holdfast } = start('lender');
       const taken = await library.semaphore(holdfast, 'lent', { permits: 1 }).acquire();
@@ -58,7 +57,6 @@ export const EXPORTS = {
   }),
 
   'an exported permit of a shard': feature({
-    since: 3,
     async write({ library, start }) {
       const { holdfast } = start('shard-exporter');
       const semaphore = library.semaphore(holdfast, 'lent-shard', { permits: 4, shards: 2 });

@@ -55,7 +55,6 @@ export const GROUPS = {
   }),
 
   'a member that fails its check': feature({
-    since: 18,
     async write({ library, start, sleep }) {
       const group = library.group(start('sick').holdfast, 'checked');
       let isHealthy = true;

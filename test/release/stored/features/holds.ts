@@ -58,7 +58,6 @@ export const HOLDS = {
   }),
 
   'holds that an operator has ended, or a waiter has evicted': feature({
-    since: 2,
     async write({ start, sleep, awaitLastSecond }) {
       const [dead, slow, operator] = [start('evicted'), start('ended'), start('operator')];
       await dead.holdfast.lock('ended').acquire();
@@ -118,7 +117,6 @@ export const HOLDS = {
   }),
 
   'a semaphore with shards': feature({
-    since: 3,
     async write({ library, start }) {
       const layout = { permits: 4, shards: 2 };
       for (const label of ['shard-a', 'shard-b']) {
@@ -154,7 +152,6 @@ export const HOLDS = {
   }),
 
   claims: feature({
-    since: 8,
     async write({ library, start }) {
       const jobs = library.claims(start('claims').holdfast, 'jobs', { limit: 3 });
       for (const owner of ['expired', 'extended', 'released']) {

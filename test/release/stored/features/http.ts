@@ -16,7 +16,6 @@ function shopOf({ library }: Scene, holdfast: Holdfast) {
 
 export const HTTP = {
   'responses, and the request of a run that has failed': feature({
-    since: 25,
     async write(writer) {
       const { library, start } = writer;
       const { holdfast } = start('api');
@@ -43,7 +42,6 @@ export const HTTP = {
     },
   }),
   'the method and the path of a request that has failed': feature({
-    since: 26,
     async write({ library, start }) {
       const { holdfast } = start('refunds');
       let key = '';

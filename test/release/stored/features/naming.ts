@@ -75,7 +75,6 @@ export const NAMING = {
   }),
 
   'a slot that keep has taken again': feature({
-    since: 8,
     async write({ library, start, sleep, isolate }) {
       const server = start('keeper');
       const tokens: number[] = [];
@@ -122,7 +121,6 @@ export const NAMING = {
   }),
 
   'ids with their own layout': feature({
-    since: 2,
     async write({ library, start }) {
       const generator = library.ids(start('custom-ids').holdfast, 'custom', CUSTOM);
       await generator.ready();

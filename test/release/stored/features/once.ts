@@ -25,7 +25,6 @@ export const ONCE = {
   }),
 
   'a result with a fingerprint, and one that could not be stored': feature({
-    since: 2,
     async write({ library, start }) {
       const { holdfast } = start('fingerprinted');
       const fingerprint = { cents: 1_200, items: ['a'] };
@@ -80,7 +79,6 @@ export const ONCE = {
   }),
 
   'a forgotten key': feature({
-    since: 3,
     async write({ library, start }) {
       const { holdfast } = start('forgetting');
       await library.once(holdfast, 'forgotten/7', () => 'first', KEPT);
@@ -94,7 +92,6 @@ export const ONCE = {
   }),
 
   'a finished and an interrupted cancellation': feature({
-    since: 19,
     async write({ library, start }) {
       const { holdfast } = start('canceling');
       const cancel = async (key: string, undo: () => unknown) => {
@@ -119,7 +116,6 @@ export const ONCE = {
   }),
 
   'a result of once that is no JSON': feature({
-    since: 23,
     async write({ library, start }) {
       await library.once(start('exact-once').holdfast, 'exact/7', () => EXACT);
     },
@@ -129,7 +125,6 @@ export const ONCE = {
   }),
 
   'a run in doubt, and a dead run with a fingerprint': feature({
-    since: 23,
     async write({ library, start, sleep }) {
       const [closing, dying] = [start('closing'), start('dying-payer')];
       const stopEarly = async (hold: Hold) => {
@@ -151,7 +146,6 @@ export const ONCE = {
   }),
 
   "a function's key of once that is only an id": feature({
-    since: 23,
     async write(writer) {
       await invoke(writer, 'ship', (it) => writer.library.once(it, '4711', () => 'shipped'));
     },

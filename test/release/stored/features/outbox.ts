@@ -27,7 +27,6 @@ function startRelay({ library, start }: Scene, refused?: string) {
 
 export const OUTBOX = {
   'messages that are due, refused, timed, and in a renamed outbox': feature({
-    since: 26,
     async write(writer) {
       const { library, start, sleep } = writer;
       const { holdfast } = start('ordering');

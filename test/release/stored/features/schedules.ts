@@ -63,7 +63,6 @@ export const SCHEDULES = {
   'a job with overlap': killedJob('overlap', { catchUp: 'all', attempts: 2, overlap: true }),
 
   'a paused job with a request to run now': feature({
-    since: 2,
     leadMs,
     async write(writer) {
       const { instance } = serve(writer, 'paused', () => {});
@@ -88,7 +87,6 @@ export const SCHEDULES = {
   }),
 
   'a deleted job': feature({
-    since: 16,
     leadMs,
     async write(writer) {
       const { instance } = serve(writer, 'deleted', () => {});
@@ -106,7 +104,6 @@ export const SCHEDULES = {
   }),
 
   'a served and a waiting retry': feature({
-    since: 19,
     leadMs,
     async write(writer) {
       let isBroken = true;
@@ -130,7 +127,6 @@ export const SCHEDULES = {
   }),
 
   'a scheduled function': feature({
-    since: 2,
     async write({ library, start }) {
       const { holdfast } = start('function', { mode: 'lambda' });
       await library.onSchedule(holdfast, () => 'sent')(EVENT, CONTEXT);
@@ -146,7 +142,6 @@ export const SCHEDULES = {
   }),
 
   'a job with a failed and two skipped runs': feature({
-    since: 23,
     leadMs,
     async write(writer) {
       const { instance } = serve(writer, 'gappy', fail);
@@ -168,7 +163,6 @@ export const SCHEDULES = {
   }),
 
   'a target of a scheduled rule': feature({
-    since: 23,
     async write({ library, start }) {
       const handler = library.onSchedule(
         start('target', { mode: 'lambda' }).holdfast,

@@ -40,7 +40,6 @@ export const SENTINEL = {
   }),
 
   "the sentinel's chain for a rollout": feature({
-    since: 23,
     async write(writer) {
       const document = writer.library.config(writer.start('staging').holdfast, 'staged');
       await document.publish('old');

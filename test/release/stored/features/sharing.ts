@@ -74,7 +74,6 @@ export const SHARING = {
   }),
 
   'a rate limit': feature({
-    since: 2,
     async write({ library, start, now }) {
       const logins = library.rateLimit(start('limiter').holdfast, 'logins', BUCKET);
       await logins.tryTake('ada#1', { units: 8 });
@@ -91,7 +90,6 @@ export const SHARING = {
   }),
 
   'rate limits that are paused, reset, and refunded': feature({
-    since: 5,
     async write({ library, start, now }) {
       const calls = library.rateLimit(start('controller').holdfast, 'calls', BUCKET);
       for (const key of ['reset', 'refunded']) await calls.tryTake(key, { units: 8 });
@@ -114,7 +112,6 @@ export const SHARING = {
   }),
 
   'a rate limit that was raised, and lowered again': feature({
-    since: 25,
     async write({ library, start }) {
       const { holdfast } = start('plans');
       for (const limit of [10, 20, 10]) {
@@ -131,7 +128,6 @@ export const SHARING = {
   }),
 
   'a quota whose processes have two limits': feature({
-    since: 23,
     async write({ library, start, sleep, now }) {
       await sleep(100_000);
       for (const limit of [2, 20]) {

@@ -29,7 +29,6 @@ export const TRANSACTIONS = {
   }),
 
   'a key with a result that is no JSON': feature({
-    since: 2,
     async write({ library, start }) {
       const order = (tx: Transaction) => {
         tx.put('orders', { id: 'exact' });
@@ -48,7 +47,6 @@ export const TRANSACTIONS = {
   }),
 
   'a key with a fingerprint': feature({
-    since: 3,
     async write({ library, start }) {
       const shop = library.transactions(start('debiting').holdfast, OPTIONS);
       const options = { key: 'debit/7', fingerprint: { cents: 5 } };
@@ -64,7 +62,6 @@ export const TRANSACTIONS = {
   }),
 
   'a key with keepMs': feature({
-    since: 6,
     async write({ library, start }) {
       const shop = library.transactions(start('keeping').holdfast, OPTIONS);
       const options = { key: 'refund/7', keepMs: 60 * DAY_MS };
@@ -78,7 +75,6 @@ export const TRANSACTIONS = {
   }),
 
   "a function's key of a transaction that is only an id": feature({
-    since: 23,
     async write(writer) {
       const book = (tx: Transaction) => tx.put('orders', { id: 'booked' });
       await invoke(writer, 'book', (it) =>

@@ -17,7 +17,11 @@ import { FORMAT_0_RELEASE, nameOfRow, readDump } from '../dump.ts';
 import { HOUR_MS, TABLE } from '../feature.ts';
 import { openFeatures } from '../scenes.ts';
 import { HEART, OLD_FEATURES } from './features.ts';
-import { SWEPT, UNFINISHED } from './write.ts';
+
+/** Holdfast's table, with a transaction whose process was killed once its commit was decided. */
+const UNFINISHED = 'unfinished';
+/** The same after the `sweep()` of version 0.1.0. */
+const SWEPT = 'swept';
 
 const dump = readDump(FORMAT_0_RELEASE);
 const { [TABLE]: original = [], orders = [] } = dump.tables;
