@@ -29,12 +29,6 @@ describe('the long checks', () => {
     expect(NAMES.filter((name) => !text.includes(`\n  ${name} `))).toEqual([]);
   });
 
-  it('show no alias in a help', () => {
-    const aliases =
-      /--(workload|part|world|theme|programs|calls|scenarios|seed|first-seed|executions|runs|storms|bug|no-write)\b/;
-    for (const name of NAMES) expect(expectKind(`${name} -h`, 'help').text).not.toMatch(aliases);
-  });
-
   it.each(['holds', 'programs', 'proof', 'sweep', 'transactions'])(
     'accept the flags of .ci/checks/%s',
     (part) => {

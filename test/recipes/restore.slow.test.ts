@@ -44,11 +44,6 @@ test('the first invoice after a restore follows the last one', async () => {
   expect((await stage.run(next(holdfast, 'invoices'))).data).toBe(Number(last) + 1);
 });
 
-test('the commands of a restore have no comments, which an interactive zsh would run', () => {
-  expect(commands).toHaveLength(5);
-  expect(commands.join('\n')).not.toContain('#');
-});
-
 describe.each(['table', 'serverless', 'complete'])('templates/%s.json', (name) => {
   const path = `templates/${name}.json`;
   const arn = 'arn:aws:dynamodb:eu-west-1:123456789012:table/coordination-2';

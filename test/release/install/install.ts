@@ -16,7 +16,6 @@ import manifest from '../../../package.json' with { type: 'json' };
 import { runOrThrow } from '../../support/system/processes.ts';
 import { readEntryPoints } from '../package/declarations.ts';
 import { buildHelpers, TRANSACTION_HELPERS, TYPED_TABLES } from '../package/typed-helpers.ts';
-import { newestFor, type Published } from './newest-sdk.ts';
 import { followReadme } from './readme.ts';
 
 const SDK = '@aws-sdk/client-dynamodb';
@@ -111,14 +110,14 @@ async function withSdk(version: string, node: string, npm: string): Promise<void
   await lockByNode(node, folder);
 }
 
-/** Like {@link withSdk}, and npm also refuses a package that doesn't support this Node. */
-async function withNewestSdk(published: readonly Published[]): Promise<void> {
-  const version = process.versions.node;
-  const sdk = `${SDK}@${newestFor(version, published)}`;
-  console.log(`Node ${version} gets ${sdk}`);
+/** npm picks the newest release in the range, and refuses a package that doesn't support this Node. */
+async function withNewestSdk(): Promise<void> {
+  const sdk = `${SDK}@${manifest.peerDependencies[SDK]}`;
   const folder = makeProject();
   const options = ['--engine-strict', '--strict-peer-deps', '--ignore-scripts'];
   await execute(folder, 'npm', 'install', ...options, tarball, sdk);
+  const installed = readFileSync(join(folder, 'node_modules', SDK, 'package.json'), 'utf8');
+  console.log(`The newest SDK is ${JSON.parse(installed).version}`);
   await lockByNode(process.execPath, folder);
 }
 
@@ -276,19 +275,6 @@ async function check(title: string, work: Promise<void>): Promise<void> {
   }
 }
 
-async function checkNewestSdk(): Promise<void> {
-  const range = `${SDK}@${manifest.peerDependencies[SDK]}`;
-  const { stdout } = await runOrThrow('npm', [
-    'view',
-    '--json',
-    range,
-    'version',
-    'engines',
-    'deprecated',
-  ]);
-  await check('the newest SDK', withNewestSdk(JSON.parse(stdout)));
-}
-
 async function checkProjects(): Promise<void> {
   const [project, npm, bun, deno, ...nodes] = await Promise.all([
     installByNpm(tarball, PINNED_SDK, 'typescript@5.9.3', NODE_TYPES),
@@ -329,7 +315,7 @@ async function checkProjects(): Promise<void> {
   ]);
 }
 
-await checkNewestSdk();
+await check('the newest SDK', withNewestSdk());
 if (!values['only-newest-sdk']) await checkProjects();
 await local.stop();
 rmSync(root, { recursive: true });

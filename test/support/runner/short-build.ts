@@ -48,7 +48,6 @@ export const RELEASE_ONLY: readonly string[] = [
 
   // They test our own checks and scripts, and not the product.
   'test/behavior/compare/compare.slow.test.ts',
-  'test/release/install/newest-sdk.slow.test.ts',
   'test/release/package/builds.slow.test.ts',
   'test/release/package/scripts.slow.test.ts',
   'test/release/package/tag.slow.test.ts',
@@ -57,7 +56,6 @@ export const RELEASE_ONLY: readonly string[] = [
   'test/simulation/checkers/serializable-agreement.slow.test.ts',
   'test/simulation/generated/reach.slow.test.ts',
   'test/simulation/long-runs/proof.slow.test.ts',
-  'test/support/system/processes.slow.test.ts',
 
   // It tries each fault of a crash test on each sample, to show that no fault can go.
   'test/unit/local/crash-test/faults-matrix.slow.test.ts',
