@@ -1,12 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import {
-  CreateTableCommand,
-  DynamoDBClient,
-  type DynamoDBClientConfig,
-} from '@aws-sdk/client-dynamodb';
+import type { DynamoDBClientConfig } from '@aws-sdk/client-dynamodb';
 import { PARTITION_KEY, SORT_KEY } from '../../lib/core/table/schema.ts';
 import { startServer } from '../../test/support/system/servers.ts';
+import { createPlainTable } from '../../test/support/tables/create-plain-table.ts';
 
 export const TABLE = 'bench';
 /** Tables for a `MemoryEngine`. */
@@ -56,29 +53,10 @@ async function started(command: string, options: readonly string[]): Promise<Run
     region: 'us-east-1',
     credentials: { accessKeyId: 'bench', secretAccessKey: 'bench' },
   };
-  await createPlainTable(client);
+  // With a stream, dynoxide slows down with every write, to a third of its speed after ten
+  // thousand, and would dominate the measurement.
+  await createPlainTable(client, TABLE, [PARTITION_KEY, SORT_KEY]);
   return { port: server.port, client, stop: server.stop };
-}
-
-/**
- * Creates the table without a stream. With one, dynoxide slows down with every write, to a third of
- * its speed after ten thousand, and would dominate the measurement.
- */
-async function createPlainTable(config: DynamoDBClientConfig): Promise<void> {
-  const client = new DynamoDBClient(config);
-  const create = new CreateTableCommand({
-    TableName: TABLE,
-    BillingMode: 'PAY_PER_REQUEST',
-    KeySchema: [
-      { AttributeName: PARTITION_KEY, KeyType: 'HASH' },
-      { AttributeName: SORT_KEY, KeyType: 'RANGE' },
-    ],
-    AttributeDefinitions: [PARTITION_KEY, SORT_KEY].map((name) => {
-      return { AttributeName: name, AttributeType: 'S' };
-    }),
-  });
-  await client.send(create);
-  client.destroy();
 }
 
 /** Runs `work` with an engine, and stops the engine afterwards. */

@@ -4,13 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import {
-  CreateTableCommand,
-  DynamoDBClient,
-  type DynamoDBClientConfig,
-} from '@aws-sdk/client-dynamodb';
 import { freePort, type ServerProcess, startServer } from '../../test/support/system/servers.ts';
 import { TcpProxy } from '../../test/support/system/tcp-proxy.ts';
+import { createPlainTable } from '../../test/support/tables/create-plain-table.ts';
 import { WIRE_ENGINES } from '../common/engines.ts';
 import type { PreciseTimer } from '../common/precise-timer.ts';
 
@@ -35,7 +31,9 @@ export const SERVERS: Readonly<Record<ServerName, ServerKind>> = {
       const [engine] = WIRE_ENGINES;
       if (engine === undefined) throw new Error('expected an engine');
       const running = await engine.start();
-      await createTables(running.client);
+      // The tables of `dynamodb-lock-client` and `@deliveryhero/dynamodb-lock`.
+      await createPlainTable(running.client, 'locks');
+      await createPlainTable(running.client, 'LockTable', ['lockId', 'lockGroup']);
       return running;
     },
     request: /POST \/ HTTP/g,
@@ -94,27 +92,6 @@ export const SERVERS: Readonly<Record<ServerName, ServerKind>> = {
 
 export function isMissing({ program }: ServerKind): boolean {
   return program !== undefined && !existsSync(program);
-}
-
-/** Tables of `dynamodb-lock-client` and `@deliveryhero/dynamodb-lock`, with their keys. */
-const TABLES = { locks: ['id'], LockTable: ['lockId', 'lockGroup'] };
-
-async function createTables(config: DynamoDBClientConfig): Promise<void> {
-  const client = new DynamoDBClient(config);
-  for (const [TableName, keys] of Object.entries(TABLES)) {
-    const create = new CreateTableCommand({
-      TableName,
-      BillingMode: 'PAY_PER_REQUEST',
-      KeySchema: keys.map((AttributeName, index) => {
-        return { AttributeName, KeyType: index === 0 ? 'HASH' : 'RANGE' };
-      }),
-      AttributeDefinitions: keys.map((AttributeName) => {
-        return { AttributeName, AttributeType: 'S' };
-      }),
-    });
-    await client.send(create);
-  }
-  client.destroy();
 }
 
 /** Returns an empty text while the server is not ready. */

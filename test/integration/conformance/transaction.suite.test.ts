@@ -1,5 +1,4 @@
 import {
-  CreateTableCommand,
   DynamoDBClient,
   PutItemCommand,
   TransactWriteItemsCommand,
@@ -11,6 +10,7 @@ import { Holdfast } from '../../../lib/api/holdfast.ts';
 import { config } from '../../../lib/config/index.ts';
 import { sequence } from '../../../lib/naming/index.ts';
 import { transactions } from '../../../lib/transaction/index.ts';
+import { createPlainTable } from '../../support/tables/create-plain-table.ts';
 import { lackOf } from './capabilities.ts';
 import { ENGINES, TABLE, useEngine } from './engines.ts';
 
@@ -24,16 +24,7 @@ describe.each(ENGINES.filter(({ name }) => name !== 'memory'))('transactions: $n
   };
   beforeAll(async () => {
     if (engine.unavailable !== undefined) return;
-    const client = new DynamoDBClient(running().client ?? {});
-    await client.send(
-      new CreateTableCommand({
-        TableName: 'accounts',
-        BillingMode: 'PAY_PER_REQUEST',
-        AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
-        KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
-      }),
-    );
-    client.destroy();
+    await createPlainTable(running().client ?? {}, 'accounts');
   });
 
   test.beforeEach((context) => {

@@ -32,10 +32,7 @@ function bindUse(library: Library, holdfast: Holdfast): Use {
 
 /** A step that takes longer than a release would, and reports whether the lock was held to its end. */
 function createSlowStep(lock: ReturnType<typeof open>['lock']) {
-  let report: (wasHeld: boolean) => void = () => undefined;
-  const wasHeld = new Promise<boolean>((resolve) => {
-    report = resolve;
-  });
+  const { promise: wasHeld, resolve: report } = Promise.withResolvers<boolean>();
   const work = async () => {
     const isHeld = async () => (await lock.explain()).holders.length > 0;
     for (let turns = 0; turns < 60 && (await isHeld()); turns++) {

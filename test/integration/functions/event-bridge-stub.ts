@@ -1,6 +1,7 @@
 import { once } from 'node:events';
-import { createServer, type IncomingMessage } from 'node:http';
+import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { json } from 'node:stream/consumers';
 import type { DetailByType, DetailType } from '../../../functions/events.ts';
 import { matchesRule } from './rule-matcher.ts';
 
@@ -44,7 +45,7 @@ interface Entry {
 export async function startEventBridge(busName: string): Promise<EventBridgeStub> {
   const rules: Rule[] = [];
   const server = createServer(async (request, response) => {
-    const { Entries } = JSON.parse(await bodyOf(request)) as { Entries: readonly Entry[] };
+    const { Entries } = (await json(request)) as { Entries: readonly Entry[] };
     const respond = (status: number, body: object) => {
       response.writeHead(status, { 'content-type': 'application/x-amz-json-1.1' });
       response.end(JSON.stringify(body));
@@ -90,10 +91,4 @@ export async function startEventBridge(busName: string): Promise<EventBridgeStub
     },
   };
   return stub;
-}
-
-export async function bodyOf(request: IncomingMessage): Promise<string> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of request) chunks.push(chunk as Buffer);
-  return Buffer.concat(chunks).toString('utf8');
 }

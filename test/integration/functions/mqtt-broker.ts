@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { buffer } from 'node:stream/consumers';
 import { Aedes, type Client } from 'aedes';
 import { createWebSocketStream, WebSocketServer } from 'ws';
 import { signedAddress } from '../../../lib/integrations/mqtt/signed-address.ts';
@@ -93,9 +94,7 @@ export class IotStub {
 
   async #post(request: IncomingMessage): Promise<void> {
     const topic = decodeURIComponent((request.url ?? '').replace(/^\/topics\/|\?.*$/g, ''));
-    const chunks: Buffer[] = [];
-    for await (const chunk of request) chunks.push(chunk as Buffer);
-    const payload = Buffer.concat(chunks);
+    const payload = await buffer(request);
     await new Promise<void>((resolve) => {
       const packet = { cmd: 'publish', qos: 1, retain: false, dup: false } as const;
       this.broker.publish({ ...packet, topic, payload }, () => resolve());

@@ -34,10 +34,8 @@ let entered = Promise.resolve();
 /** Lock for the environment, which is shared and which clients read with their first request. */
 async function enter(): Promise<() => void> {
   const before = entered;
-  let leave = () => {};
-  entered = new Promise((resolve) => {
-    leave = resolve;
-  });
+  const { promise, resolve: leave } = Promise.withResolvers<void>();
+  entered = promise;
   await before;
   return leave;
 }

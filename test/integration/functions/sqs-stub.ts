@@ -2,8 +2,8 @@ import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { json } from 'node:stream/consumers';
 import { systemClock } from '../../../lib/core/util/clock.ts';
-import { bodyOf } from './event-bridge-stub.ts';
 import { LocalQueue, type LocalQueueOptions } from './local-queue.ts';
 
 export interface SqsStub extends AsyncDisposable {
@@ -50,7 +50,7 @@ export async function startSqs(
     if (request.headers['x-amz-target'] !== 'AmazonSQS.SendMessage') {
       return respond(400, { __type: 'InvalidAction' });
     }
-    const message = JSON.parse(await bodyOf(request)) as SendMessage;
+    const message = (await json(request)) as SendMessage;
     const { MessageBody, DelaySeconds = 0, MessageGroupId } = message;
     groups.push(MessageGroupId);
     queue.send(MessageBody, DelaySeconds * secondMs);

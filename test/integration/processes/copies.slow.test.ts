@@ -7,6 +7,8 @@ import { expectFound } from '../../mutation/control.ts';
 import { bundlePlanted } from '../../mutation/load.ts';
 import type { MutantName } from '../../mutation/mutants.ts';
 import { runOrThrow } from '../../support/system/processes.ts';
+import { createPlainTable } from '../../support/tables/create-plain-table.ts';
+import { environmentFor } from './support/command-environment.ts';
 
 // Virtual functions give each copy numbers of its own, so only real processes can show this.
 const program = await bundle('test/integration/processes/copies-program.ts');
@@ -24,19 +26,8 @@ async function startCopies(bug?: MutantName) {
   });
   await using holdfast = new Holdfast({ table: 'coordination', clientConfig });
   await holdfast.createTable();
-  await dynamo.createTable({
-    TableName: 'orders',
-    KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
-    AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
-    BillingMode: 'PAY_PER_REQUEST',
-  });
-  const env = {
-    AWS_EC2_METADATA_DISABLED: 'true',
-    AWS_ENDPOINT_URL: endpoint,
-    AWS_REGION: 'local',
-    AWS_ACCESS_KEY_ID: 'local',
-    AWS_SECRET_ACCESS_KEY: 'local',
-  };
+  await createPlainTable(clientConfig, 'orders');
+  const env = environmentFor(endpoint);
   const planted = bug === undefined ? library : await build(bug);
   const run = async (...args: string[]): Promise<string> =>
     JSON.parse((await runOrThrow(process.execPath, [program, planted, ...args], { env })).stdout);

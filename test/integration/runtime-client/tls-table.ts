@@ -1,5 +1,4 @@
 import { execFileSync } from 'node:child_process';
-import { createHash, createHmac } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
@@ -8,6 +7,7 @@ import type { AddressInfo } from 'node:net';
 import { join, resolve } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { SignatureV4 } from '@smithy/signature-v4';
+import { Sha256 } from '../../support/system/sha256.ts';
 
 const REGION = 'eu-west-1';
 const HOST = `dynamodb.${REGION}.amazonaws.com`;
@@ -83,20 +83,4 @@ async function sign({ headers: given }: IncomingMessage, body: string) {
   const signer = new SignatureV4({ ...scope, sha256: Sha256, applyChecksum: false });
   const request = { method: 'POST', protocol: 'https:', hostname: HOST, path: '/', headers, body };
   return (await signer.sign(request, { signingDate: new Date(date) })).headers.authorization;
-}
-
-class Sha256 {
-  readonly #hash;
-
-  constructor(secret?: unknown) {
-    this.#hash = secret ? createHmac('sha256', secret as Uint8Array) : createHash('sha256');
-  }
-
-  update(data: unknown): void {
-    this.#hash.update(data as Uint8Array);
-  }
-
-  async digest(): Promise<Uint8Array> {
-    return this.#hash.digest();
-  }
 }

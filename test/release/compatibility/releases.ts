@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join, resolve } from 'node:path';
 import type { LocalTable } from '../../../lib/local/index.ts';
+import { environmentFor } from '../../integration/processes/support/command-environment.ts';
 import { buildRelease, LATEST_RELEASE } from '../../support/git/releases.ts';
 import { type ProcessResult, runProcess } from '../../support/system/processes.ts';
 
@@ -25,14 +26,6 @@ export function command(
 ): Promise<ProcessResult> {
   const { bin } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
   const program = join(folder, bin.holdfast);
-  const env = {
-    PATH: process.env.PATH,
-    AWS_EC2_METADATA_DISABLED: 'true',
-    AWS_ENDPOINT_URL: endpoint,
-    AWS_ENDPOINT_URL_DYNAMODB: endpoint,
-    AWS_REGION: 'local',
-    AWS_ACCESS_KEY_ID: 'local',
-    AWS_SECRET_ACCESS_KEY: 'local',
-  };
+  const env = { ...environmentFor(endpoint), AWS_ENDPOINT_URL_DYNAMODB: endpoint };
   return runProcess(process.execPath, [program, ...words], { env, input });
 }

@@ -3,18 +3,17 @@ import {
   cpSync,
   existsSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   realpathSync,
   rmSync,
   writeFileSync,
 } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { RELEASE_ONLY } from '../../support/runner/short-build.ts';
+import { temporaryFolder } from '../../support/system/temporary-folder.ts';
 
 const CHECKS = [...readdirSync('.ci/checks'), 'brand-new'];
 const STAND_INS = [
@@ -54,15 +53,13 @@ process.exit(spawnSync('bin/program', [relative('.', process.argv[1])]).status);
 let folder: string;
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'holdfast-builds-'));
+  folder = temporaryFolder();
   cpSync('.ci', join(folder, '.ci'), { recursive: true });
   for (const path of [...STAND_INS, 'bench/lock.ts', ...PROGRAMS]) {
     mkdirSync(dirname(join(folder, path)), { recursive: true });
     writeFileSync(join(folder, path), PROGRAMS.includes(path) ? RUNNER : STAND_IN, { mode: 0o755 });
   }
 });
-
-afterEach(() => rmSync(folder, { recursive: true }));
 
 /** Runs a build in a repository where every command is a stand-in. */
 function build(command: string, variables: Record<string, string> = {}) {

@@ -1,11 +1,13 @@
 /** Runs the workflow's check of a tag in clones of a scratch repository. */
+
 import { execFileSync, spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { devNull, tmpdir } from 'node:os';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { devNull } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { temporaryFolder } from '../../support/system/temporary-folder.ts';
 
 const SCRIPT = 'scripts/check-tag.mjs';
 /** The user's own settings could sign commits, and a hook's variables name another repository. */
@@ -22,14 +24,12 @@ let folder: string;
 let origin: string;
 
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), 'holdfast-tag-'));
+  folder = temporaryFolder();
   origin = join(folder, 'origin');
   cpSync(SCRIPT, join(origin, SCRIPT));
   git('init', '--initial-branch=main');
   commitVersion('0.0.1');
 });
-
-afterEach(() => rmSync(folder, { recursive: true }));
 
 function git(...words: readonly string[]): void {
   const author = ['-c', 'user.name=Tag check', '-c', 'user.email=tag-check@example.com'];

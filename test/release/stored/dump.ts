@@ -86,12 +86,10 @@ export function nameOfRow({ pk, sk }: Attributes): string {
 }
 
 function byPartition(items: readonly Attributes[]): Attributes[][] {
-  const partitions = new Map<string, Attributes[]>();
-  for (const item of items) {
-    // Each process has a session, and their lines would outnumber all others.
-    const key = stringOf(item.sk) === 'session' ? 'sessions' : stringOf(item.pk);
-    partitions.set(key, [...(partitions.get(key) ?? []), item]);
-  }
+  // Each process has a session, and their lines would outnumber all others.
+  const partitions = Map.groupBy(items, ({ pk, sk }) =>
+    stringOf(sk) === 'session' ? 'sessions' : stringOf(pk),
+  );
   return [...partitions.keys()].sort().map((key) => partitions.get(key) ?? []);
 }
 

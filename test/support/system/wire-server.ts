@@ -6,6 +6,7 @@ import {
   type ServerResponse,
 } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { text as readText } from 'node:stream/consumers';
 import type { DynamoDBClientConfig } from '@aws-sdk/client-dynamodb';
 
 /** A request as received by the server. */
@@ -99,20 +100,14 @@ export async function passOn(
   });
   outgoing.end(body);
   const [incoming] = (await once(outgoing, 'response')) as [IncomingMessage];
-  return { status: incoming.statusCode ?? 0, body: await textOf(incoming) };
+  return { status: incoming.statusCode ?? 0, body: await readText(incoming) };
 }
 
 async function received(incoming: IncomingMessage, number: number): Promise<WireRequest> {
   const target = String(incoming.headers['x-amz-target']);
   const accessKeyId = /Credential=([^/]+)/.exec(incoming.headers.authorization ?? '')?.[1];
   const operation = target.split('.')[1] ?? '';
-  return { number, operation, accessKeyId, body: await textOf(incoming) };
-}
-
-async function textOf(incoming: IncomingMessage): Promise<string> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of incoming) chunks.push(chunk as Buffer);
-  return Buffer.concat(chunks).toString();
+  return { number, operation, accessKeyId, body: await readText(incoming) };
 }
 
 function send(response: ServerResponse, reply: Extract<WireResponse, object>): void {

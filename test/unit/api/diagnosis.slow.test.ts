@@ -1,4 +1,3 @@
-import { CreateTableCommand, DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { latch, locks, readWriteLock, semaphore } from '../../../lib/api/recipes.ts';
 import { config } from '../../../lib/config/index.ts';
@@ -7,6 +6,7 @@ import { type LocalTable, startLocalTable } from '../../../lib/local/index.ts';
 import type { Process } from '../../support/stage/simulated-process.ts';
 import { Stage } from '../../support/stage/stage.ts';
 import { clientFor, serviceError, startWireServer } from '../../support/system/wire-server.ts';
+import { createPlainTable } from '../../support/tables/create-plain-table.ts';
 
 /** Mistakes of new users, and the errors that explain them. On a real engine. */
 
@@ -14,16 +14,7 @@ let local: LocalTable;
 
 beforeAll(async () => {
   local = await startLocalTable();
-  const client = new DynamoDBClient(local.clientConfig);
-  await client.send(
-    new CreateTableCommand({
-      TableName: 'other-key',
-      BillingMode: 'PAY_PER_REQUEST',
-      KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
-      AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
-    }),
-  );
-  client.destroy();
+  await createPlainTable(local.clientConfig, 'other-key');
 });
 
 afterAll(() => local.stop());

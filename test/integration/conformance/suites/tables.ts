@@ -1,5 +1,4 @@
 import {
-  CreateTableCommand,
   DescribeTableCommand,
   DescribeTimeToLiveCommand,
   DynamoDBClient,
@@ -7,6 +6,7 @@ import {
 import { expect } from 'vitest';
 import { createTable } from '../../../../lib/core/table/dynamo/create-table.ts';
 import { DynamoEngine } from '../../../../lib/core/table/dynamo/engine.ts';
+import { createPlainTable } from '../../../support/tables/create-plain-table.ts';
 import { set } from '../../../support/tables/language.ts';
 import { PlainTable } from '../../../support/tables/plain-table.ts';
 import { outcomeOf, type StoreFixture, type StoreTest } from './harness.ts';
@@ -70,7 +70,7 @@ function creationTests(testOn: StoreTest): void {
     'table: a missing stream is enabled',
     async (fixture) => {
       const { client, table } = wireOf(fixture);
-      await createForeignTable(fixture, table, ['pk', 'sk']);
+      await createPlainTable(fixture.running.client ?? {}, table, ['pk', 'sk']);
       await createTable(client, table);
       const sdk = new DynamoDBClient(client);
       const { Table: found } = await sdk.send(new DescribeTableCommand({ TableName: table }));
@@ -98,7 +98,7 @@ function mistakeTests(testOn: StoreTest): void {
     'table: a different key is an error that names both',
     async (fixture) => {
       const { client, table } = wireOf(fixture);
-      await createForeignTable(fixture, table, ['id']);
+      await createPlainTable(fixture.running.client ?? {}, table, ['id']);
       await expect(createTable(client, table)).rejects.toMatchObject({
         code: 'invalid-argument',
         message: expect.stringMatching(/id \(S, HASH\); expected pk \(S, HASH\), sk \(S, RANGE\)/),
@@ -149,22 +149,4 @@ function wireOf({ running }: StoreFixture) {
   if (running.client === undefined) throw new Error('the engine has no wire');
   tables += 1;
   return { client: running.client, table: `holdfast-${process.pid}-${tables}` };
-}
-
-async function createForeignTable(
-  { running }: StoreFixture,
-  table: string,
-  names: readonly [string, ...string[]],
-): Promise<void> {
-  const sdk = new DynamoDBClient(running.client ?? {});
-  const types = ['HASH', 'RANGE'] as const;
-  await sdk.send(
-    new CreateTableCommand({
-      TableName: table,
-      BillingMode: 'PAY_PER_REQUEST',
-      KeySchema: names.map((name, n) => ({ AttributeName: name, KeyType: types[n] })),
-      AttributeDefinitions: names.map((name) => ({ AttributeName: name, AttributeType: 'S' })),
-    }),
-  );
-  sdk.destroy();
 }

@@ -1,10 +1,10 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { CreateTableCommand, DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import { Holdfast } from '../../../../lib/index.ts';
 import { startLocalTable } from '../../../../lib/local/index.ts';
 import { checkFencing, type GuardedWrite } from '../../../simulation/checkers/fencing.ts';
 import type { Verdict } from '../../../simulation/checkers/verdict.ts';
+import { createPlainTable } from '../../../support/tables/create-plain-table.ts';
 import { Arena } from './arena.ts';
 
 export interface ChaosPlan {
@@ -41,7 +41,7 @@ export async function runChaos(plan: ChaosPlan): Promise<ChaosResult> {
   const { clientConfig } = local;
   await using holdfast = new Holdfast({ table: TABLE, clientConfig });
   await holdfast.createTable();
-  await createUserTable(clientConfig);
+  await createPlainTable(clientConfig, USER_TABLE);
   const program = await bundleContender();
   const settings = { program, clientConfig, table: TABLE, userTable: USER_TABLE };
   const takeOvers: number[] = [];
@@ -95,19 +95,4 @@ async function bundleContender(): Promise<string> {
   const script = pathToFileURL(resolve('scripts/bundle.mjs')).href;
   const { bundle } = (await import(script)) as typeof import('../../../../scripts/bundle.mjs');
   return bundle('test/integration/processes/chaos/contender.ts');
-}
-
-async function createUserTable(
-  clientConfig: ConstructorParameters<typeof DynamoDBClient>[0],
-): Promise<void> {
-  const client = new DynamoDBClient(clientConfig ?? {});
-  await client.send(
-    new CreateTableCommand({
-      TableName: USER_TABLE,
-      BillingMode: 'PAY_PER_REQUEST',
-      KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
-      AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
-    }),
-  );
-  client.destroy();
 }

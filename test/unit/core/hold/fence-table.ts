@@ -1,4 +1,4 @@
-import { CreateTableCommand, DynamoDBClient } from '@aws-sdk/client-dynamodb';
+import { DynamoDBClient } from '@aws-sdk/client-dynamodb';
 import {
   DynamoDBDocumentClient,
   GetCommand,
@@ -8,6 +8,7 @@ import {
   type UpdateCommandInput,
 } from '@aws-sdk/lib-dynamodb';
 import { type LocalTable, startLocalTable } from '../../../../lib/local/index.ts';
+import { createPlainTable } from '../../../support/tables/create-plain-table.ts';
 
 type Row = Record<string, unknown>;
 
@@ -32,14 +33,7 @@ export class FenceTable implements AsyncDisposable {
 
   static async start(): Promise<FenceTable> {
     const table = new FenceTable(await startLocalTable());
-    await table.#client.send(
-      new CreateTableCommand({
-        TableName: table.TableName,
-        AttributeDefinitions: [{ AttributeName: 'id', AttributeType: 'S' }],
-        KeySchema: [{ AttributeName: 'id', KeyType: 'HASH' }],
-        BillingMode: 'PAY_PER_REQUEST',
-      }),
-    );
+    await createPlainTable(table.clientConfig, table.TableName);
     return table;
   }
 

@@ -47,14 +47,6 @@ async function withoutListeners<Result>(work: () => Promise<Result>) {
   }
 }
 
-function rejectable() {
-  let reject = (_: Error) => {};
-  const promise = new Promise((_, fail) => {
-    reject = fail;
-  });
-  return { promise, reject };
-}
-
 const owner = { owner: 'me' };
 
 guarantee(
@@ -221,7 +213,7 @@ describe('calls that the function does not await', () => {
 
   test('leave the unhandled rejections of other code fatal', async () => {
     const shop = await open();
-    const { promise, reject } = rejectable();
+    const { promise, reject } = Promise.withResolvers();
     void promise.then(String);
     const program = async (tx: Transaction) => {
       await claim(tx, shop).catch(String);

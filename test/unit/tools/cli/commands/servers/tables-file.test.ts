@@ -1,5 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { afterAll, expect, test } from 'vitest';
@@ -8,12 +7,11 @@ import { createTables } from '../../../../../../lib/local/stack/tables.ts';
 import { readTables } from '../../../../../../tools/cli/commands/servers/tables-file.ts';
 import { captureWarnings } from '../../../../../support/stage/warnings.ts';
 import { TestTerminal } from '../../../../../support/system/command-line.ts';
+import { temporaryFolder } from '../../../../../support/system/temporary-folder.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'holdfast-tables-'));
 const local = await startLocalTable();
 const client = new DynamoDB(local.clientConfig);
 afterAll(async () => {
-  rmSync(folder, { recursive: true });
   client.destroy();
   await local.stop();
 });
@@ -34,7 +32,7 @@ const SCHEMA = {
 const INPUT = { TableName: 'orders', BillingMode: 'PROVISIONED', ...SCHEMA };
 
 function read(content: unknown, name = 'tables.json', terminal = new TestTerminal()) {
-  const file = join(folder, name);
+  const file = join(temporaryFolder(), name);
   writeFileSync(file, typeof content === 'string' ? content : JSON.stringify(content));
   return readTables(terminal, file);
 }
