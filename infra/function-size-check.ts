@@ -1,7 +1,7 @@
 import { Annotations, Stack } from 'aws-cdk-lib';
 import { Construct } from 'constructs';
-import { functionResourceOf } from './function-resource.ts';
 import { overridesOf } from './overrides.ts';
+import { functionResourceOf } from './resource-kinds.ts';
 
 const LAMBDA_DEFAULT_MB = 128;
 const ENOUGH_MB = 256;

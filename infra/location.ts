@@ -14,3 +14,7 @@ export function differ(ofResource: string | undefined, ofStack: string): boolean
   if (ofResource === undefined || [ofResource, ofStack].some(Token.isUnresolved)) return false;
   return ofResource !== ofStack;
 }
+
+export function areApart(one: Environment, other: Required<Environment>): boolean {
+  return differ(one.account, other.account) || differ(one.region, other.region);
+}

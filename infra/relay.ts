@@ -1,7 +1,6 @@
 import { Annotations, Duration, Lazy, Stage, Token } from 'aws-cdk-lib';
 import type { ITableV2 } from 'aws-cdk-lib/aws-dynamodb';
-import { Rule, RuleTargetInput, Schedule } from 'aws-cdk-lib/aws-events';
-import { LambdaFunction as LambdaTarget } from 'aws-cdk-lib/aws-events-targets';
+import { Rule } from 'aws-cdk-lib/aws-events';
 import type { Role } from 'aws-cdk-lib/aws-iam';
 import {
   EventSourceMapping,
@@ -12,10 +11,11 @@ import { Construct } from 'constructs';
 import { ROUTE_CHECK_MS, VARIABLE } from '../functions/settings.ts';
 import { SWEEP_MS } from '../lib/extras/outbox/relay.ts';
 import { labelOf, OUTBOX, type OutboxName } from '../lib/extras/outbox/rows.ts';
-import { createFunction, type FunctionSettings, grantStream } from './function.ts';
+import { createFunction, type FunctionSettings, grantStream, repeatedly } from './function.ts';
 import { isSameTable, listNamespacesOfStage } from './granted-namespaces.ts';
 import { messagesStatement, routesStatement } from './grants.ts';
 import { originOf } from './origin.ts';
+import { requireStream } from './stream-check.ts';
 
 export interface RelayProps {
   readonly table: ITableV2;
@@ -55,12 +55,7 @@ export class Relay extends Construct {
 
   /** @internal */
   constructor(scope: Construct, id: string, { table, settings }: RelayProps) {
-    const stream = table.tableStreamArn;
-    if (stream === undefined) {
-      throw new Error(
-        'addOutbox needs the stream of the table: set tableStreamArn, or give the table a stream with NEW_AND_OLD_IMAGES',
-      );
-    }
+    const stream = requireStream('addOutbox', table);
     super(scope, id);
     this.table = table;
     // The dimension of a metric has only ASCII.
@@ -87,11 +82,7 @@ export class Relay extends Construct {
     // The next sweep is the retry.
     handler.configureAsyncInvoke({ retryAttempts: 0, maxEventAge: SWEEP });
     this.#mapStream(stream);
-    const event = RuleTargetInput.fromObject({ checksRoutes: true });
-    new Rule(this, 'RouteCheck', {
-      schedule: Schedule.rate(Duration.millis(ROUTE_CHECK_MS)),
-      targets: [new LambdaTarget(handler, { event, retryAttempts: 0 })],
-    });
+    new Rule(this, 'RouteCheck', repeatedly(handler, ROUTE_CHECK_MS, { checksRoutes: true }));
     // During validation, because `connect` may come after `addOutbox`.
     this.node.addValidation({ validate: () => this.#noteUnusedNamespaces() });
   }

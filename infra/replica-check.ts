@@ -1,9 +1,9 @@
 import { CfnResource, Stack } from 'aws-cdk-lib';
-import { type ITableV2, MultiRegionConsistency } from 'aws-cdk-lib/aws-dynamodb';
+import { CfnGlobalTable, type ITableV2, MultiRegionConsistency } from 'aws-cdk-lib/aws-dynamodb';
 import type { Construct } from 'constructs';
 import { overridesOf } from './overrides.ts';
 import { refuseUnlessAcknowledged } from './refusal.ts';
-import { isGlobalTable } from './resource-kinds.ts';
+import { isResource } from './resource-kinds.ts';
 
 const EVENTUAL = {
   id: 'holdfast:eventualReplica',
@@ -24,7 +24,7 @@ export function refuseEventualReplicas(scope: Construct, table: ITableV2): void 
 function hasEventualReplicas(table: ITableV2): boolean {
   const resource = table.node.defaultChild;
   // The older `Table` adds its replicas through custom resources, and never consistent ones.
-  if (!isGlobalTable(resource)) return table.node.findAll().some(isCustomReplica);
+  if (!isResource(resource, CfnGlobalTable)) return table.node.findAll().some(isCustomReplica);
   const overrides = overridesOf(resource);
   const { MultiRegionConsistency: chosen = resource.multiRegionConsistency } = overrides;
   const consistency: unknown = Stack.of(table).resolve(chosen);

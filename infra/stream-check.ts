@@ -46,3 +46,9 @@ export function filtersForIncompleteStream(
   };
   return [{ eventName: ['INSERT', 'MODIFY'], dynamodb }];
 }
+
+export function requireStream(taker: string, { tableStreamArn }: ITableV2): string {
+  if (tableStreamArn !== undefined) return tableStreamArn;
+  const advice = 'set tableStreamArn, or give the table a stream with NEW_AND_OLD_IMAGES';
+  throw new Error(`${taker} needs the stream of the table: ${advice}`);
+}

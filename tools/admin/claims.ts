@@ -3,7 +3,7 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
 import { claims } from '../../lib/api/recipes.ts';
 import { timeOfToken } from '../../lib/core/hold/row/tokens.ts';
-import type { Claim, ClaimReference } from '../../lib/locks/claims/claim.ts';
+import type { Claim } from '../../lib/locks/claims/claim.ts';
 import { liveEntries, rowOf } from '../../lib/locks/claims/rows.ts';
 import { CLAIMS, type HeldResource } from './scan/overview.ts';
 import { checkTimes, type Place } from './scan/row-views.ts';
@@ -30,20 +30,6 @@ export function claimsIn({ name, item }: Place, readAt: number): HeldResource | 
   const row = rowOf(item);
   checkTimes(...row.entries.flatMap(({ token, until }) => [timeOfToken(token), until]));
   return viewOf(name, liveEntries(row, { earliest: readAt, latest: readAt + 1_000 }));
-}
-
-/**
- * Releases a claim. Returns false if it has ended already.
- *
- * @param seen with the token that the operator has seen, a newer claim of the owner is spared
- * @throws `invalid-argument`, and the table's errors
- */
-export function releaseClaim(
-  holdfast: Holdfast,
-  name: string,
-  seen: ClaimReference,
-): Promise<boolean> {
-  return claims(holdfast, name).release(seen);
 }
 
 function viewOf(name: string, live: readonly Claim[]): HeldResource | undefined {

@@ -8,6 +8,7 @@ import { logCall } from '../../lib/core/table/dynamo/request-log.ts';
 import { resolveTableName } from '../../lib/core/table/table-name.ts';
 import { HoldfastError, InvalidArgumentError } from '../../lib/core/util/errors.ts';
 import { checkWhole } from '../../lib/core/util/option-checks.ts';
+import { misuse } from './misuse.ts';
 
 /** Capacity that a table consumed within a minute, including other namespaces. */
 export interface Usage {
@@ -141,8 +142,7 @@ async function checkAccount(connection: DynamoConnection, table: string): Promis
   // The request reports missing credentials, with a next step.
   const { accountId = owner } = (await config.credentials().catch(() => undefined)) ?? {};
   if (accountId === owner) return;
-  throw new HoldfastError(
-    'invalid-argument',
+  throw misuse(
     `CloudWatch has the usage of this table in account ${owner}, and your credentials are for ` +
       `${accountId}. Choose credentials of the table's account with --profile`,
   );

@@ -237,9 +237,8 @@ function pairs<Item>(
   after: readonly Item[],
   keyOfItem: (item: Item) => string,
 ): [Item | undefined, Item | undefined][] {
-  const [old, now] = [before, after].map(
-    (items) => new Map(items.map((item) => [keyOfItem(item), item])),
-  ) as [Map<string, Item>, Map<string, Item>];
+  const byKey = (items: readonly Item[]) => new Map(items.map((item) => [keyOfItem(item), item]));
+  const [old, now] = [byKey(before), byKey(after)];
   return [...new Set([...old.keys(), ...now.keys()])].map((key) => [old.get(key), now.get(key)]);
 }
 
@@ -249,10 +248,7 @@ function differenceOf<Item>(
   after: readonly Item[] = [],
   keyOfItem: (item: Item) => string,
 ): [Item[], Item[]] {
-  const [old, now] = [before, after].map((items) => new Set(items.map(keyOfItem))) as [
-    Set<string>,
-    Set<string>,
-  ];
+  const [old, now] = [new Set(before.map(keyOfItem)), new Set(after.map(keyOfItem))];
   return [
     before.filter((item) => !now.has(keyOfItem(item))),
     after.filter((item) => !old.has(keyOfItem(item))),

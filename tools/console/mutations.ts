@@ -1,4 +1,5 @@
 import type { Holdfast } from '../../lib/api/holdfast.ts';
+import { claims } from '../../lib/api/recipes.ts';
 import { chainOf } from '../../lib/config/chain.ts';
 import { config } from '../../lib/config/index.ts';
 import type { RolloutOrder } from '../../lib/config/rollout/rollout-machine.ts';
@@ -8,7 +9,7 @@ import { runtimeOf } from '../../lib/core/runtime/runtime.ts';
 import { InvalidArgumentError, isHoldfastError } from '../../lib/core/util/errors.ts';
 import { type OnceStatus, onceControl } from '../../lib/extras/jobs/once/once-control.ts';
 import { scheduleControl } from '../../lib/extras/jobs/schedule/control.ts';
-import { inspectClaims, releaseClaim } from '../admin/claims.ts';
+import { inspectClaims } from '../admin/claims.ts';
 import { BEYOND_NOTICE, type EndOutcome } from '../admin/format/holds.ts';
 import {
   controlSchedule,
@@ -62,7 +63,7 @@ async function end(
     const seen = token === undefined ? { owner: id } : { owner: id, token };
     const isReleased =
       (await inspectClaims(holdfast, name)) !== undefined &&
-      (await commit(() => releaseClaim(holdfast, name, seen)));
+      (await commit(() => claims(holdfast, name).release(seen)));
     return isReleased ? 'removed' : 'absent';
   }
   const found = await inspectResource(holdfast, resource, { allowsUnknownEnds: true });

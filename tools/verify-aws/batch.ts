@@ -1,4 +1,5 @@
 import { broken, type Finding, holds, skipped } from '../admin/verify/finding.ts';
+import { seconds } from '../admin/verify/report.ts';
 import { BATCH_CALLS, type MeasuredBatch } from './app/batch.ts';
 import type { Deployment } from './deployment.ts';
 
@@ -27,9 +28,8 @@ function describe(batch: MeasuredBatch): string {
   const { memoryMb, peakMemoryMb, durationMs, failedCalls, firstError, lockError } = batch;
   const limit = memoryMb === undefined ? 'no limit of memory' : `${memoryMb} MB`;
   const memory = `with ${limit} (at most ${Math.round(peakMemoryMb)} MB used)`;
-  const seconds = (durationMs / 1_000).toFixed(1);
   const sentences = [
-    `${memory}: ${BATCH_CALLS} parallel calls under a lock took ${seconds} s, and ${failedCalls} failed`,
+    `${memory}: ${BATCH_CALLS} parallel calls under a lock took ${seconds(durationMs)}, and ${failedCalls} failed`,
   ];
   if (firstError !== undefined) sentences.push(`The first: ${firstError}`);
   if (lockError !== undefined) sentences.push(`The lock around them failed: ${lockError}`);

@@ -1,8 +1,10 @@
 /** Checks both ways from an outbox to its consumer: the table's stream, and the sweep. */
+
 import { outbox, type SendOptions } from '../../lib/api/outbox.ts';
 import { GRACE_MS } from '../../lib/extras/outbox/relay.ts';
 import { transactions } from '../../lib/transaction/index.ts';
 import { broken, excusable, type Finding, holds } from '../admin/verify/finding.ts';
+import { seconds } from '../admin/verify/report.ts';
 import { MESSAGES } from './app/names.ts';
 import type { Deployment } from './deployment.ts';
 
@@ -12,8 +14,6 @@ const DELAY_MS = { aws: 90_000, emulator: 20_000 };
 const LATE_MS_MAX = 180_000;
 /** How far the sweep and a new process may differ about the age of a message. */
 const CLOCK_ERROR_MS = 3_000;
-
-const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;
 
 /**
  * A sweep leaves a young message alone, so only the stream can bring one that quickly. Sends several

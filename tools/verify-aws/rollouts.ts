@@ -1,6 +1,8 @@
 /** What the stack does for a rollout without being told: announce it, and ask for its alarm. */
+
 import { config } from '../../lib/config/index.ts';
 import { broken, type Finding, holds } from '../admin/verify/finding.ts';
+import { seconds } from '../admin/verify/report.ts';
 import { revisionName, UNDER_ALARM, WATCHED } from './app/names.ts';
 import type { Deployment } from './deployment.ts';
 
@@ -27,9 +29,7 @@ export async function checkRolloutEvent(deployment: Deployment): Promise<Finding
   if ((await document.rollout.status())?.cause !== 'elapsed') {
     return broken('the announcement has ended the rollout, so that no alarm could abort it');
   }
-  return holds(
-    `a rollout was announced ${(lateMs / 1_000).toFixed(1)} s after it had reached 100%`,
-  );
+  return holds(`a rollout was announced ${seconds(lateMs)} after it had reached 100%`);
 }
 
 /** The guard needs its schedule for this, and must be shown a composite alarm under its policy. */
@@ -46,5 +46,5 @@ export async function checkStandingAlarms(deployment: Deployment): Promise<Findi
   };
   const tookMs = Math.max(...(await Promise.all(Object.entries(UNDER_ALARM).map(rollOut))));
   const rollouts = 'rollouts that began during a metric alarm and a composite alarm';
-  return holds(`${rollouts} were aborted within ${(tookMs / 1_000).toFixed(1)} s`);
+  return holds(`${rollouts} were aborted within ${seconds(tookMs)}`);
 }

@@ -13,8 +13,7 @@ export function reportCapacity(charges: readonly Charge[], input: Message): read
   const total = (some: readonly Charge[]) => ({
     CapacityUnits: some.reduce((sum, { units }) => sum + units, 0),
   });
-  return [...new Set(charges.map(({ table }) => table))].map((TableName) => {
-    const own = charges.filter(({ table }) => table === TableName);
+  return [...Map.groupBy(charges, ({ table }) => table)].map(([TableName, own]) => {
     const report: Record<string, unknown> = { TableName, ...total(own) };
     if (input.ReturnConsumedCapacity !== 'INDEXES') return report;
     report.Table = total(own.filter(({ index }) => index === undefined));

@@ -1,5 +1,4 @@
 import type { Attribute, Attributes } from '../../core/table/attribute.ts';
-import { setAttribute } from '../../testing/emulator/value.ts';
 import type { Item } from './dynalite.ts';
 
 /** Requests and dynalite's store have bytes in base64. The memory engine's rules take arrays. */
@@ -23,11 +22,9 @@ export function encodeValue(value: Attribute): Item[string] {
 type Convert = (binary: unknown) => unknown;
 
 function convertItem(item: Item, convert: Convert): Item {
-  const converted: Record<string, Attribute> = {};
-  for (const [name, value] of Object.entries(item)) {
-    setAttribute(converted, name, convertValue(value, convert) as Attribute);
-  }
-  return converted;
+  return Object.fromEntries(
+    Object.entries(item).map(([name, value]) => [name, convertValue(value, convert)]),
+  );
 }
 
 function convertValue(value: Item[string], convert: Convert): Item[string] {

@@ -1,6 +1,6 @@
 import type { Holdfast } from '../../../lib/api/holdfast.ts';
 import { config, type ReaderReport } from '../../../lib/config/index.ts';
-import { escaped, printable } from '../format/text.ts';
+import { escaped, listSome, printable } from '../format/text.ts';
 
 /** A whole fleet usually rejects a version for the same reason. */
 const NAMED_MAX = 3;
@@ -16,12 +16,10 @@ export async function readRejections(
 
 /** Returns a line for each rejected version, with the processes and what their schemas found. */
 export function describeRejections(name: string, reports: readonly ReaderReport[]): string[] {
-  const versions = [...new Set(reports.map(({ version }) => version))].sort((a, b) => b - a);
-  return versions.map((version) => {
-    const about = reports.filter((report) => report.version === version);
+  const byVersion = [...Map.groupBy(reports, ({ version }) => version)].sort(([a], [b]) => b - a);
+  return byVersion.map(([version, about]) => {
     const labels = about.map(({ label }) => printable(label)).sort();
-    const more = labels.length > NAMED_MAX ? ` and ${labels.length - NAMED_MAX} more` : '';
-    const readers = labels.slice(0, NAMED_MAX).join(', ') + more;
+    const readers = listSome(labels, NAMED_MAX, ' and');
     const issues = escaped([...new Set(about.flatMap((report) => report.issues))].join('; '));
     return `Version ${version} of ${printable(name)} is rejected by ${readers}: ${issues}`;
   });

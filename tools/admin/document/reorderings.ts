@@ -1,8 +1,9 @@
+import { type Difference, differencesOf } from '../../../lib/config/document.ts';
 import { keysOf, type Path, valueAt } from '../../../lib/config/paths.ts';
 import { isRecord } from '../../../lib/core/util/record.ts';
 
 /** An object whose keys have another order. Readers see that, as in routes of which the first wins. */
-export interface Reordering {
+interface Reordering {
   readonly kind: 'reordered';
   readonly path: Path;
   /** The keys that both objects have, in the old order. */
@@ -10,8 +11,15 @@ export interface Reordering {
   readonly after: readonly string[];
 }
 
+export type Change = Difference | Reordering;
+
+/** Lists all that readers can tell apart in two documents: values, and the order of keys. */
+export function findChanges(before: unknown, after: unknown): readonly Change[] {
+  return [...differencesOf(before, after), ...findReorderings(before, after)];
+}
+
 /** Finds what a comparison of values misses. A key that is only added or removed moves no other. */
-export function findReorderings(old: unknown, now: unknown, path: Path = []): Reordering[] {
+function findReorderings(old: unknown, now: unknown, path: Path = []): Reordering[] {
   const areObjects = isRecord(old) && isRecord(now);
   if (!areObjects && !(Array.isArray(old) && Array.isArray(now))) return [];
   const before = keysOf(old).filter((key) => valueAt(now, [key]) !== undefined);

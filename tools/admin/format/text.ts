@@ -130,3 +130,9 @@ export function isoTime(at: number): string {
 
 /** Begins the advice that ends a schema's refusal. The console folds that advice away. */
 export const OTHER_SCHEMA = 'If your servers have another schema than this project';
+
+/** Names the first items of a list, as in `a, b, and 3 more`. */
+export function listSome(items: readonly string[], shownMax: number, lead = ', and'): string {
+  const more = items.length > shownMax ? `${lead} ${items.length - shownMax} more` : '';
+  return items.slice(0, shownMax).join(', ') + more;
+}

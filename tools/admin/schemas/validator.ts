@@ -1,5 +1,5 @@
 import { createContext, runInContext } from 'node:vm';
-import type { Clock, Timer } from '../../../lib/core/util/clock.ts';
+import type { Clock } from '../../../lib/core/util/clock.ts';
 import { stringifyThrown } from '../../../lib/core/util/reason.ts';
 import type { SchemaResult, StandardSchema } from '../../../lib/core/util/standard-schema.ts';
 
@@ -21,10 +21,8 @@ export class Validator {
   }
 
   async validate(value: unknown): Promise<Validation> {
-    let timer: Timer | undefined;
-    const timeout = new Promise<Validation>((resolve) => {
-      timer = this.clock.startTimer(VALIDATION_MAX_MS, () => resolve(failed(TOO_SLOW)));
-    });
+    const { promise: timeout, resolve } = Promise.withResolvers<Validation>();
+    const timer = this.clock.startTimer(VALIDATION_MAX_MS, () => resolve(failed(TOO_SLOW)));
     try {
       // Some libraries change the value in place.
       this.#context.run = () => this.#schema['~standard'].validate(structuredClone(value));
@@ -35,7 +33,7 @@ export class Validator {
       const isInterrupted = Object(error).code === 'ERR_SCRIPT_EXECUTION_TIMEOUT';
       return failed(isInterrupted ? TOO_SLOW : `the schema failed: ${stringifyThrown(error)}`);
     } finally {
-      timer?.cancel();
+      timer.cancel();
     }
   }
 }

@@ -114,9 +114,7 @@ export function requestsTo(
   ttl: Attribute,
 ): Readonly<Record<string, EngineProbe>> {
   const rows = new Partition(table, pk, ttl);
-  const write = (statement: WriteStatement): EngineProbe => {
-    return (engine) => engine.write(statement);
-  };
+  const write = (statement: WriteStatement) => (engine: Engine) => engine.write(statement);
   const get = (sk: string): EngineProbe => {
     return (engine) => engine.get({ ...rows.address(sk), consistent: true });
   };

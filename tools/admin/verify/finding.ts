@@ -47,7 +47,11 @@ export function failedWith(responses: readonly object[], detail: string): Findin
 
 /** True if the table has no requests of this kind. In several regions it has no transactions. */
 export function isUnsupported(response: object): boolean {
-  return 'failure' in response && (response.failure as Failure).reason === 'unsupported';
+  return hasReason(response, 'unsupported');
+}
+
+export function hasReason(response: object, reason: Failure['reason']): boolean {
+  return 'failure' in response && (response.failure as Failure).reason === reason;
 }
 
 /** Returns a result that the table has decided. An error proves nothing, so it ends the check. */

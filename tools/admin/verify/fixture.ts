@@ -7,7 +7,6 @@ import {
 import type {
   Engine,
   Failed,
-  Failure,
   Statement,
   Unknown,
   WriteResult,
@@ -17,7 +16,7 @@ import { type Clock, sleep } from '../../../lib/core/util/clock.ts';
 import type { Random } from '../../../lib/core/util/random.ts';
 import { intercept } from '../../../lib/testing/intercept.ts';
 import { repeatIfSpoiled, resending } from './faults.ts';
-import { decided, type Finding } from './finding.ts';
+import { decided, type Finding, hasReason } from './finding.ts';
 import type { Replication } from './replication.ts';
 
 const DAY_SECONDS = 86_400;
@@ -127,8 +126,7 @@ export class Fixture {
    * not document the error with which a strongly consistent table refuses them.
    */
   #explaining(engine: Engine): Engine {
-    const isInvalid = (response: object) =>
-      'failure' in response && (response.failure as Failure).reason === 'invalid-request';
+    const isInvalid = (response: object) => hasReason(response, 'invalid-request');
     return intercept(engine, async ({ operation }, next) => {
       if (!operation.startsWith('transact')) return next();
       if (this.replication.kind === 'strong') return NO_TRANSACTIONS;

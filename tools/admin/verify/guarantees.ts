@@ -8,6 +8,7 @@ import {
   decided,
   type Finding,
   failedWith,
+  hasReason,
   holds,
   isUnsupported,
   skipped,
@@ -136,7 +137,7 @@ export async function checkTransactions(fixture: Fixture): Promise<Finding> {
   const work = async () => {
     for (let round = 0; round < ROUNDS; round += 1) {
       const seen = await resending(clock, read, 'conflict');
-      if (isConflict(seen)) {
+      if (hasReason(seen, 'conflict')) {
         transfers.refused += 1;
         continue;
       }
@@ -149,13 +150,13 @@ export async function checkTransactions(fixture: Fixture): Promise<Finding> {
       const fault = faultOf(result);
       if (fault !== undefined && fault.reason !== 'conflict') {
         transfers.unknown.push(fault);
-      } else if (isConflict(result) || decided(result).kind === 'cancelled') {
+      } else if (hasReason(result, 'conflict') || decided(result).kind === 'cancelled') {
         transfers.refused += 1;
       } else {
         transfers.moved += 1;
         // A copy with the same token must not be applied again.
         const copy = await resending(clock, write, 'conflict');
-        if (!isConflict(copy)) decided(copy);
+        if (!hasReason(copy, 'conflict')) decided(copy);
       }
     }
   };
@@ -236,11 +237,6 @@ async function runClients(work: (label: string) => Promise<void>): Promise<void>
   const clients = Array.from({ length: CLIENTS }, (_, index) => work(`client-${index + 1}`));
   await Promise.allSettled(clients);
   await Promise.all(clients);
-}
-
-/** True for the one failure that concurrent transactions are expected to meet. */
-function isConflict(result: object): boolean {
-  return 'failure' in result && (result.failure as Failure).reason === 'conflict';
 }
 
 async function numberIn(fixture: Fixture, key: Attributes): Promise<number> {

@@ -11,7 +11,7 @@ export const VERDICTS: Words = { holds: 'passed', broken: 'FAILED', skipped: 'no
 
 /** Formats a result as a line for a terminal. */
 export function lineOf({ title, finding, tookMs }: Result, words: Words = WORDS): string {
-  const time = `${(tookMs / 1_000).toFixed(1)} s`.padStart(7);
+  const time = seconds(tookMs).padStart(7);
   return `${words[finding.kind].padEnd(words.skipped.length + 1)}${time}  ${title}: ${finding.detail}`;
 }
 
@@ -34,4 +34,8 @@ export function reportOf(command: string, about: string, results: readonly Resul
 /** AWS's errors name the caller and the resource, and with them the account and often a person. */
 function anonymize(text: string): string {
   return text.replaceAll(/arn:aws[^\s"']*/g, '(an ARN)').replaceAll(/\d{12,}/g, '(a number)');
+}
+
+export function seconds(ms: number): string {
+  return `${(ms / 1_000).toFixed(1)} s`;
 }

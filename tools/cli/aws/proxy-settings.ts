@@ -1,4 +1,4 @@
-import { HoldfastError } from '../../../lib/core/util/errors.ts';
+import { misuse } from '../../admin/misuse.ts';
 
 const LOOPBACK = /^(localhost|127(\.\d+){3}|\[?::1\]?)$/;
 
@@ -62,5 +62,5 @@ function readProxy(environment: NodeJS.ProcessEnv, name: string): URL | undefine
   const message =
     `${name} (or ${name.toLowerCase()}) is not the address of an HTTP or HTTPS proxy: write it as ` +
     'http://user:password@proxy.example.com:3128, with special characters percent-encoded';
-  throw new HoldfastError('invalid-argument', message);
+  throw misuse(message);
 }

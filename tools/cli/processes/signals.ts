@@ -57,11 +57,9 @@ export function onStop(listener: Listener): Disposable {
 
 /** Waits for the first request to stop. A second one ends the process. */
 export async function whenStopped(): Promise<void> {
-  let stop: () => void;
-  using _listening = onStop(() => stop());
-  await new Promise<void>((resolve) => {
-    stop = resolve;
-  });
+  const { promise: stopped, resolve } = Promise.withResolvers();
+  using _listening = onStop(resolve);
+  await stopped;
 }
 
 /** Ends this process with `npx` or `npm run`, if a shell between them keeps SIGTERM to itself. */

@@ -7,7 +7,7 @@ import { mutate } from './client.ts';
 import { count } from './held.tsx';
 import { useLive } from './live.ts';
 import { useOperator } from './operator.ts';
-import { ByCommand, Facts, Failure, Moment, Name } from './parts.tsx';
+import { ByCommand, Facts, Failure, Headline, Moment, Name } from './parts.tsx';
 import { Whereabouts } from './whereabouts.tsx';
 
 /** Short, because each poll reads one row. */
@@ -24,11 +24,7 @@ export function ClaimsView({ name, changeSets }: ClaimsProps) {
   const { data: resource, failure, refresh } = useLive('thing', address, () => POLL_MS);
   return (
     <>
-      <header class="headline">
-        <p class="kind">{CLAIMS}</p>
-        <h1>
-          <Name text={name} />
-        </h1>
+      <Headline kind={CLAIMS} title={<Name text={name} />}>
         {resource === null && <p>Nobody has a claim.</p>}
         {resource && (
           <p>
@@ -36,7 +32,7 @@ export function ClaimsView({ name, changeSets }: ClaimsProps) {
             your programs, not in the table.
           </p>
         )}
-      </header>
+      </Headline>
       <Failure failure={failure} />
       {resource === null && <Whereabouts />}
       {resource && (

@@ -1,5 +1,5 @@
-import { type Difference, differencesOf } from '../../../lib/config/document.ts';
-import { findReorderings } from '../../admin/document/reorderings.ts';
+import type { Difference } from '../../../lib/config/document.ts';
+import { findChanges } from '../../admin/document/reorderings.ts';
 import { typeChangeOf } from '../../admin/document/types.ts';
 import { escaped } from '../../admin/format/text.ts';
 import { Name } from './parts.tsx';
@@ -12,9 +12,8 @@ export function Differences({
   readonly before: unknown;
   readonly after: unknown;
 }) {
-  const differences = differencesOf(before, after);
-  const reorderings = findReorderings(before, after);
-  if (differences.length + reorderings.length === 0) return <p class="soft">No changes.</p>;
+  const differences = findChanges(before, after);
+  if (differences.length === 0) return <p class="soft">No changes.</p>;
   return (
     <table class="differences">
       <caption class="hidden">Differences</caption>
@@ -27,9 +26,10 @@ export function Differences({
       </thead>
       <tbody>
         {differences.map((difference) => (
-          <tr key={JSON.stringify(difference.path)}>
+          <tr key={JSON.stringify([difference.kind, difference.path])}>
             <th scope="row">
-              <Place path={difference.path} />
+              {difference.kind === 'reordered' && 'order of keys in '}
+              <Name text={difference.path.join('.') || 'whole document'} />
             </th>
             <td>
               {'before' in difference ? (
@@ -48,34 +48,13 @@ export function Differences({
               ) : (
                 <span class="badge bad">removed</span>
               )}
-              <NewKind difference={difference} />
-            </td>
-          </tr>
-        ))}
-        {reorderings.map(({ path, ...keys }) => (
-          <tr key={`order ${JSON.stringify(path)}`}>
-            <th scope="row">
-              order of keys in <Place path={path} />
-            </th>
-            <td>
-              <del>
-                <Json value={keys.before} />
-              </del>
-            </td>
-            <td>
-              <ins>
-                <Json value={keys.after} />
-              </ins>
+              {difference.kind !== 'reordered' && <NewKind difference={difference} />}
             </td>
           </tr>
         ))}
       </tbody>
     </table>
   );
-}
-
-function Place({ path }: Pick<Difference, 'path'>) {
-  return <Name text={path.join('.') || 'whole document'} />;
 }
 
 /** Points out a changed type, such as a number that became a string. Most schemas reject that. */

@@ -8,7 +8,7 @@ import { Editor } from './editor.tsx';
 import { Json } from './json.tsx';
 import { useLive } from './live.ts';
 import { useOperator } from './operator.ts';
-import { Empty, Failure, Name, Since } from './parts.tsx';
+import { Empty, Failure, Headline, Name, Since } from './parts.tsx';
 import { Readers, RolloutPanel } from './rollout.tsx';
 import { History } from './versions.tsx';
 
@@ -22,12 +22,7 @@ export function DocumentDetails({ name }: { readonly name: string }) {
   const { data, failure, refresh } = useLive('document', { name }, () => POLL_MS);
   return (
     <>
-      <header class="headline">
-        <p class="kind">document</p>
-        <h1>
-          <Name text={name} />
-        </h1>
-      </header>
+      <Headline kind="document" title={<Name text={name} />} />
       <Failure failure={failure} />
       {data?.head.version === 0 && (
         <Empty code={`echo '{ "uploads": 10 }' | npx ${formatCommand('config set', [name])}`}>

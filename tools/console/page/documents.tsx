@@ -1,7 +1,7 @@
 import { formatCommand } from '../../admin/format/shell-command.ts';
 import type { DocumentView, Overview } from '../../admin/scan/overview.ts';
 import { hasDraft } from './drafts.ts';
-import { Name, Since, Table } from './parts.tsx';
+import { Headline, Name, NameLink, Since, Table } from './parts.tsx';
 import { nameOfVersion, stateOf } from './rollout.tsx';
 import { linkTo } from './route.ts';
 import { useTime } from './time.ts';
@@ -10,9 +10,7 @@ import { EmptyList } from './whereabouts.tsx';
 export function DocumentsView({ overview: { documents } }: { readonly overview: Overview }) {
   return (
     <>
-      <header class="headline">
-        <h1>Documents</h1>
-      </header>
+      <Headline title="Documents" />
       {documents.length === 0 ? (
         <EmptyList code={`echo '{ "uploads": 10 }' | npx ${formatCommand('config set limits')}`}>
           No documents yet. To publish one:
@@ -43,9 +41,7 @@ function DocumentRow({ document }: { readonly document: DocumentView }) {
   return (
     <tr>
       <td>
-        <a class="row-link" href={linkTo('document', name)}>
-          <Name text={name} />
-        </a>
+        <NameLink class="row-link" href={linkTo('document', name)} text={name} />
       </td>
       <td>
         {version}

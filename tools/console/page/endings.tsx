@@ -7,7 +7,7 @@ import { kindOf, printable } from '../../admin/format/text.ts';
 import type { Overview } from '../../admin/scan/overview.ts';
 import { linkOf } from './held.tsx';
 import { useLive } from './live.ts';
-import { Failure, Moment, Name, Table } from './parts.tsx';
+import { Failure, Headline, Moment, Name, NameLink, Table } from './parts.tsx';
 
 const POLL_MS = 3_000;
 
@@ -15,10 +15,9 @@ const POLL_MS = 3_000;
 export function EndingsView({ overview: { endings } }: { readonly overview: Overview }) {
   return (
     <>
-      <header class="headline">
-        <h1>Lost holds</h1>
+      <Headline title="Lost holds">
         <p>Holds that were taken over, or ended by an operator, in the last week.</p>
-      </header>
+      </Headline>
       {endings.length === 0 ? (
         <p class="soft">None were recorded.</p>
       ) : (
@@ -55,9 +54,7 @@ function Endings({ endings, hasLinks }: EndingsProps) {
         <tr key={`${linkOf(ending)} ${ending.token} ${ending.cause}`} class="wrapping">
           {hasLinks && (
             <td>
-              <a class="row-link" href={linkOf(ending)}>
-                <Name text={ending.name} />
-              </a>
+              <NameLink class="row-link" href={linkOf(ending)} text={ending.name} />
               <small>{printable(kindOf(ending))}</small>
             </td>
           )}

@@ -3,7 +3,7 @@ import { byPart, isMembership } from '../../admin/format/parts.ts';
 import type { HeldResource } from '../../admin/scan/overview.ts';
 import { HeldBy, HeldFor, linkOf, Waiting } from './held.tsx';
 import { useLive } from './live.ts';
-import { Failure, Name, Table } from './parts.tsx';
+import { Failure, NameLink, Table } from './parts.tsx';
 
 interface HeldPartsProps {
   readonly kind: string;
@@ -36,9 +36,7 @@ export function HeldParts({ kind, name, whole }: HeldPartsProps) {
         {parts.map((resource) => (
           <tr key={resource.part}>
             <td>
-              <a class="row-link" href={linkOf(resource)}>
-                <Name text={resource.part ?? ''} />
-              </a>
+              <NameLink class="row-link" href={linkOf(resource)} text={resource.part ?? ''} />
             </td>
             <td>
               <HeldBy resource={resource} at={at} />

@@ -9,7 +9,7 @@ import {
   type HolderView,
   type Overview,
 } from '../../admin/scan/overview.ts';
-import { Name, Part, Relative, Since, Table } from './parts.tsx';
+import { Headline, Name, NameLink, Part, Relative, Since, Table } from './parts.tsx';
 import { linkTo, replaceRoute } from './route.ts';
 import { EmptyList } from './whereabouts.tsx';
 
@@ -36,7 +36,7 @@ export function HeldView({
   const found = overview.held.filter((resource) => matches(resource, search)).sort(byUrgency);
   return (
     <>
-      <Headline overview={overview} />
+      <BlockingSummary overview={overview} />
       <search>
         <input
           id="search"
@@ -72,7 +72,7 @@ export function HeldView({
 }
 
 /** Answers the most common question: is anything blocked, and by which process? */
-function Headline({ overview: { held, at } }: { readonly overview: Overview }) {
+function BlockingSummary({ overview: { held, at } }: { readonly overview: Overview }) {
   const awaited = held.filter(isBlocking).sort(byUrgency);
   const [first] = awaited;
   const waiting = awaited.reduce((sum, resource) => sum + waiterCount(resource), 0);
@@ -88,8 +88,7 @@ function Headline({ overview: { held, at } }: { readonly overview: Overview }) {
     const calm =
       candidates === 0 ? 'No process is waiting for another' : 'No processes are blocked';
     return (
-      <header class="headline">
-        <h1>{held.length === 0 ? 'Nothing is held' : calm}</h1>
+      <Headline title={held.length === 0 ? 'Nothing is held' : calm}>
         {holds.length > 0 && (
           <p>
             {count(processes, 'process holds', 'processes hold')}{' '}
@@ -101,7 +100,7 @@ function Headline({ overview: { held, at } }: { readonly overview: Overview }) {
         )}
         {deadCount > 0 && <p>{count(deadCount, 'holder is', 'holders are')} dead.</p>}
         {claims.length > 0 && <p>{count(claims.length, 'claim is', 'claims are')} in force.</p>}
-      </header>
+      </Headline>
     );
   }
   const holder = first.holders.find((each) => isDead(each, at)) ?? first.holders[0];
@@ -150,9 +149,7 @@ function HeldRow({ resource, at }: RowProps) {
   return (
     <tr>
       <td>
-        <a class="row-link" href={linkOf(resource)}>
-          <Name text={name} />
-        </a>
+        <NameLink class="row-link" href={linkOf(resource)} text={name} />
         {part !== undefined && <small> {printable(part)}</small>}
         {isMembership(resource) && <small>members</small>}
         <small class="narrow">{kind}</small>
@@ -267,10 +264,7 @@ function OthersFound({ overview, text }: { readonly overview: Overview; readonly
       <ul class="plain">
         {found.slice(0, FOUND_MAX).map(({ kind, view, name }) => (
           <li key={`${kind}/${name}`}>
-            <a href={linkTo(view, name)}>
-              <Name text={name} />
-            </a>{' '}
-            <span class="soft">{kind}</span>
+            <NameLink href={linkTo(view, name)} text={name} /> <span class="soft">{kind}</span>
           </li>
         ))}
       </ul>

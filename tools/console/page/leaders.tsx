@@ -1,15 +1,13 @@
 import type { Overview } from '../../admin/scan/overview.ts';
 import { HeldFor, isDead, linkOf } from './held.tsx';
-import { Name, Table } from './parts.tsx';
+import { Headline, Name, NameLink, Table } from './parts.tsx';
 import { EmptyList } from './whereabouts.tsx';
 
 export function LeadersView({ overview: { held, at } }: { readonly overview: Overview }) {
   const elections = held.filter(({ kind }) => kind === 'election');
   return (
     <>
-      <header class="headline">
-        <h1>Leaders</h1>
-      </header>
+      <Headline title="Leaders" />
       {elections.length === 0 ? (
         <EmptyList code="await holdfast.election('indexer').lead('10.0.0.7:8080', work);">
           No active elections. To run in one:
@@ -31,9 +29,7 @@ export function LeadersView({ overview: { held, at } }: { readonly overview: Ove
             return (
               <tr key={election.name}>
                 <td>
-                  <a class="row-link" href={linkOf(election)}>
-                    <Name text={election.name} />
-                  </a>
+                  <NameLink class="row-link" href={linkOf(election)} text={election.name} />
                 </td>
                 <td>
                   {leader === undefined ? (

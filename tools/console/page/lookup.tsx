@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { printable } from '../../admin/format/text.ts';
 import type { RowCount } from '../../admin/scan/overview.ts';
 import type { ApiError } from './client.ts';
-import { Failure, Name, Table } from './parts.tsx';
+import { Failure, NameLink, Table } from './parts.tsx';
 import { linkTo } from './route.ts';
 
 interface Field {
@@ -98,9 +98,7 @@ export function RowCounts({ view, title, counts }: RowCountsProps) {
       {counts.map(({ name, rows }) => (
         <tr key={name}>
           <td>
-            <a class="row-link" href={linkTo(view, name)}>
-              <Name text={name} />
-            </a>
+            <NameLink class="row-link" href={linkTo(view, name)} text={name} />
           </td>
           <td>{rows.toLocaleString()}</td>
         </tr>

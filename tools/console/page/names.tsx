@@ -5,7 +5,7 @@ import { linkOf } from './held.tsx';
 import { Json } from './json.tsx';
 import { useLive } from './live.ts';
 import { Lookup, RowCounts } from './lookup.tsx';
-import { Facts, Failure, Moment, Name } from './parts.tsx';
+import { Facts, Failure, Headline, Moment, Name, NameLink } from './parts.tsx';
 import { EmptyList, Whereabouts } from './whereabouts.tsx';
 
 /** Short, because each poll takes at most three reads. */
@@ -35,10 +35,9 @@ export function NamesView({ directories, scope, name }: NamesProps) {
   }
   return (
     <>
-      <header class="headline">
-        <h1>Names</h1>
+      <Headline title="Names">
         <p>Find out who owns a name.</p>
-      </header>
+      </Headline>
       {lookup}
       {directories?.length === 0 ? (
         <EmptyList code="await names(holdfast, 'users').claim('zoe', { owner: 'user/7' });">
@@ -87,10 +86,7 @@ function Claim({ entry: { state, owner, expiresAt, hold, meta } }: { readonly en
     Until: expiresAt && <Moment at={expiresAt} />,
     'Ends with': hold && (
       <>
-        {printable(kindOf(hold))}{' '}
-        <a href={linkOf(hold)}>
-          <Name text={hold.name} />
-        </a>
+        {printable(kindOf(hold))} <NameLink href={linkOf(hold)} text={hold.name} />
       </>
     ),
   };

@@ -1,16 +1,15 @@
 import { adviseOnOutbox } from '../../admin/format/outboxes.ts';
 import { duration } from '../../admin/format/text.ts';
 import type { Overview } from '../../admin/scan/overview.ts';
-import { Name, Table } from './parts.tsx';
+import { Headline, Name, Table } from './parts.tsx';
 import { EmptyList } from './whereabouts.tsx';
 
 export function OutboxesView({ overview: { outboxes } }: { readonly overview: Overview }) {
   return (
     <>
-      <header class="headline">
-        <h1>Outboxes</h1>
+      <Headline title="Outboxes">
         <p>Messages that have committed, and haven’t reached their queue yet.</p>
-      </header>
+      </Headline>
       {outboxes.length === 0 ? (
         <EmptyList code="outbox(holdfast, 'emails').send(tx, email);">
           No outboxes yet. To send a message if its transaction commits:

@@ -6,7 +6,7 @@ import { mutate } from './client.ts';
 import { useLive } from './live.ts';
 import { Lookup, RowCounts } from './lookup.tsx';
 import { useOperator } from './operator.ts';
-import { ByCommand, Facts, Failure, Moment, Name } from './parts.tsx';
+import { ByCommand, Facts, Failure, Headline, Moment, Name } from './parts.tsx';
 import { EmptyList, Whereabouts } from './whereabouts.tsx';
 
 /** Short, because each poll takes only a query and a read. */
@@ -37,10 +37,9 @@ export function RateLimitsView({ limits, name, bucketKey: key }: RateLimitsProps
   }
   return (
     <>
-      <header class="headline">
-        <h1>Rate limits</h1>
+      <Headline title="Rate limits">
         <p>Find out what a key has left. Keys are not listed, because they may be secret.</p>
-      </header>
+      </Headline>
       {lookup}
       {limits?.length === 0 ? (
         <EmptyList code="await rateLimit(holdfast, 'logins', { limit: 5, perMs: 60_000 }).tryTake('user/7');">

@@ -21,7 +21,18 @@ import { Value } from './leaders.tsx';
 import { useLive } from './live.ts';
 import { OnceLookup, OnceOutcome } from './once.tsx';
 import { useOperator } from './operator.ts';
-import { ByCommand, Empty, Failure, Moment, Name, Part, Since } from './parts.tsx';
+import {
+  ByCommand,
+  Empty,
+  Facts,
+  Failure,
+  Headline,
+  Moment,
+  Name,
+  NameLink,
+  Part,
+  Since,
+} from './parts.tsx';
 import { linkTo } from './route.ts';
 import { useTime } from './time.ts';
 
@@ -48,15 +59,14 @@ export function ResourceView({ kind, name, part, changeSets }: ResourceProps) {
   const showsFree = free > 0 && KINDS_WITH_UNITS.includes(kind);
   return (
     <>
-      <header class="headline">
-        <p class="kind">{part === undefined ? kind : `${kind} ${printable(part)}`}</p>
-        <h1>
-          <Name text={name} />
-        </h1>
+      <Headline
+        kind={part === undefined ? kind : `${kind} ${printable(part)}`}
+        title={<Name text={name} />}
+      >
         {resource !== undefined && !isOnce && !hasOnlyParts && (
           <Sentence resource={resource} at={at} />
         )}
-      </header>
+      </Headline>
       {isOnce ? <OnceOutcome name={name} /> : <Failure failure={failure} />}
       {hasParts(address) && <HeldParts kind={kind} name={name} whole={resource} />}
       <div class="sides">
@@ -159,6 +169,27 @@ interface HolderProps {
 function Holder({ resource, holder, hasDied, refresh }: HolderProps) {
   const { label, since, endsAt, token, session, value, units, id } = holder;
   const { canWrite } = useOperator();
+  const facts = {
+    Since: <Moment at={since} />,
+    [hasDied ? 'Expired' : 'Expires']: (
+      <>
+        {new Date(endsAt).toLocaleTimeString()}{' '}
+        {!hasDied && <span class="soft">unless renewed</span>}
+      </>
+    ),
+    Token: <code>{token}</code>,
+    Side: resource.kind === 'read-write-lock' && (units > 1 ? 'write' : 'read'),
+    Units: units > 1 && KINDS_WITH_UNITS.includes(resource.kind) && units,
+    // Only a leader's value comes from the program.
+    Value: value !== undefined && resource.kind === 'election' && <Value value={value} />,
+    Session:
+      session === undefined ? (
+        <span class="soft">{explainMissingSession(holder, hasDied)}</span>
+      ) : (
+        <NameLink href={linkTo('session', session)} text={session} />
+      ),
+    Id: <code>{printable(id)}</code>,
+  };
   return (
     <li class={hasDied ? 'dead' : ''}>
       <div class="holder">
@@ -172,56 +203,7 @@ function Holder({ resource, holder, hasDied, refresh }: HolderProps) {
         )}
       </div>
       {holder.isEnding && !hasDied && <RemainingLease endsAt={endsAt} />}
-      <dl>
-        <dt>Since</dt>
-        <dd>
-          <Moment at={since} />
-        </dd>
-        <dt>{hasDied ? 'Expired' : 'Expires'}</dt>
-        <dd>
-          {new Date(endsAt).toLocaleTimeString()}{' '}
-          {!hasDied && <span class="soft">unless renewed</span>}
-        </dd>
-        <dt>Token</dt>
-        <dd>
-          <code>{token}</code>
-        </dd>
-        {resource.kind === 'read-write-lock' && (
-          <>
-            <dt>Side</dt>
-            <dd>{units > 1 ? 'write' : 'read'}</dd>
-          </>
-        )}
-        {units > 1 && KINDS_WITH_UNITS.includes(resource.kind) && (
-          <>
-            <dt>Units</dt>
-            <dd>{units}</dd>
-          </>
-        )}
-        {/* Only a leader's value comes from the program. */}
-        {value !== undefined && resource.kind === 'election' && (
-          <>
-            <dt>Value</dt>
-            <dd>
-              <Value value={value} />
-            </dd>
-          </>
-        )}
-        <dt>Session</dt>
-        <dd>
-          {session === undefined ? (
-            <span class="soft">{explainMissingSession(holder, hasDied)}</span>
-          ) : (
-            <a href={linkTo('session', session)}>
-              <Name text={session} />
-            </a>
-          )}
-        </dd>
-        <dt>Id</dt>
-        <dd>
-          <code>{printable(id)}</code>
-        </dd>
-      </dl>
+      <Facts facts={facts} isWrapping={false} />
       {!canWrite && (
         <ByCommand label="Release" command="end" operands={[kindOf(resource), resource.name, id]} />
       )}

@@ -1,14 +1,12 @@
 import { formatCommand } from '../../admin/format/shell-command.ts';
 import type { Overview } from '../../admin/scan/overview.ts';
-import { Name, Table } from './parts.tsx';
+import { Headline, Name, Table } from './parts.tsx';
 import { EmptyList } from './whereabouts.tsx';
 
 export function SequencesView({ overview: { sequences } }: { readonly overview: Overview }) {
   return (
     <>
-      <header class="headline">
-        <h1>Sequences</h1>
-      </header>
+      <Headline title="Sequences" />
       {sequences.length === 0 ? (
         <EmptyList code={`npx ${formatCommand('sequence next invoices')}`}>
           No sequences yet. To get a unique number from one:

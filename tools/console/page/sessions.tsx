@@ -1,7 +1,7 @@
 import { duration } from '../../admin/format/text.ts';
 import type { Overview, SessionView } from '../../admin/scan/overview.ts';
 import { count, linkOf } from './held.tsx';
-import { Name, Part, Table } from './parts.tsx';
+import { Headline, Name, NameLink, Part, Table } from './parts.tsx';
 import { linkTo } from './route.ts';
 import { useTime } from './time.ts';
 import { EmptyList } from './whereabouts.tsx';
@@ -15,13 +15,12 @@ export function SessionsView({ overview: { sessions, at } }: { readonly overview
   const ended = sessions.length - living.length;
   return (
     <>
-      <header class="headline">
-        <h1>Sessions</h1>
+      <Headline title="Sessions">
         <p>
           When a process stops sending heartbeats, everything it holds is released.
           {ended > 0 && ` ${count(ended, 'session', 'sessions')} ended recently.`}
         </p>
-      </header>
+      </Headline>
       {living.length === 0 ? (
         <EmptyList code="await using hold = await holdfast.lock('album/7').acquire();">
           No active sessions. One starts when a process holds something for a few seconds:
@@ -34,9 +33,7 @@ export function SessionsView({ overview: { sessions, at } }: { readonly overview
           {living.map((session) => (
             <tr key={session.id}>
               <td>
-                <a href={linkTo('session', session.id)}>
-                  <Name text={session.label} />
-                </a>
+                <NameLink href={linkTo('session', session.id)} text={session.label} />
               </td>
               <td>
                 <Holds session={session} most={HOLDS_NAMED} />
@@ -64,20 +61,15 @@ export function SessionDetails({
   const session = overview.sessions.find((each) => each.id === id);
   if (session === undefined) {
     return (
-      <header class="headline">
-        <h1>This session has ended</h1>
+      <Headline title="This session has ended">
         <p>Everything it held was released.</p>
-      </header>
+      </Headline>
     );
   }
   const { label, endsAt, group, holds } = session;
   return (
     <>
-      <header class="headline">
-        <p class="kind">session</p>
-        <h1>
-          <Name text={label} />
-        </h1>
+      <Headline kind="session" title={<Name text={label} />}>
         <p>
           {endsAt < overview.at ? (
             'It has ended.'
@@ -87,7 +79,7 @@ export function SessionDetails({
             </>
           )}
         </p>
-      </header>
+      </Headline>
       <section>
         <h2>
           Holds <span class="soft">{holds.length}</span>
@@ -96,11 +88,7 @@ export function SessionDetails({
       </section>
       {group !== undefined && (
         <p>
-          Member of the group{' '}
-          <a href={linkTo('groups')}>
-            <Name text={group} />
-          </a>
-          .
+          Member of the group <NameLink href={linkTo('groups')} text={group} />.
         </p>
       )}
       <p class="soft">

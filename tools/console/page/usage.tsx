@@ -3,7 +3,7 @@ import { sinceFirstUse } from '../../admin/usage-period.ts';
 import type { Queries } from '../api.ts';
 import type { Snapshot } from '../scanner.ts';
 import { useLive } from './live.ts';
-import { Failure } from './parts.tsx';
+import { Failure, Headline } from './parts.tsx';
 
 type Minute = Awaited<ReturnType<Queries['usage']>>[number];
 
@@ -21,8 +21,7 @@ export function UsageView({ snapshot }: { readonly snapshot: Snapshot | undefine
   const perMonth = meanOf(usage, (minute) => minute.dollars) * MONTH_MINUTES;
   return (
     <>
-      <header class="headline">
-        <h1>Costs</h1>
+      <Headline title="Costs">
         {usage.length > 0 && (
           <p>
             At the rate of {describePeriod(usage)}: {dollars(perMonth)} per month (on-demand,
@@ -38,7 +37,7 @@ export function UsageView({ snapshot }: { readonly snapshot: Snapshot | undefine
         {snapshot !== undefined && (
           <p>Each refresh of this page reads the whole table and costs {dollars(snapshot.cost)}.</p>
         )}
-      </header>
+      </Headline>
       <Failure failure={failure} />
       {usage.length > 0 && (
         <div class="sides">

@@ -1,14 +1,6 @@
-import { type Difference, differencesOf } from '../../../../lib/config/document.ts';
 import { formatPath } from '../../../admin/document/paths.ts';
-import { findReorderings, type Reordering } from '../../../admin/document/reorderings.ts';
+import type { Change } from '../../../admin/document/reorderings.ts';
 import { escaped } from '../../../admin/format/text.ts';
-
-type Change = Difference | Reordering;
-
-/** Lists all that readers can tell apart in two documents: values, and the order of keys. */
-export function findChanges(before: unknown, after: unknown): readonly Change[] {
-  return [...differencesOf(before, after), ...findReorderings(before, after)];
-}
 
 /** Returns a line with `-` for each old value, and a line with `+` for each new one. */
 export function formatChanges(changes: readonly Change[]): string[] {

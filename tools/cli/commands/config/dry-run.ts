@@ -1,8 +1,9 @@
 import { textOf } from '../../../../lib/config/document.ts';
 import { describeRejectedBase } from '../../../admin/config/rejected-base.ts';
+import { findChanges } from '../../../admin/document/reorderings.ts';
 import type { Context } from '../../context.ts';
 import type { CommandResult } from '../../terminal/result.ts';
-import { findChanges, formatChanges } from './changes.ts';
+import { formatChanges } from './changes.ts';
 
 /** `--dry-run`: shows what a value would change. @throws `config-too-large` */
 export async function showDryRun(

@@ -4,8 +4,9 @@ import type { Config } from '../../../../lib/config/index.ts';
 import { predecessorOf, standing } from '../../../../lib/config/rollout/rollout.ts';
 import { documentOf, NOTHING, type Version } from '../../../../lib/config/rows.ts';
 import { runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
+import { findChanges } from '../../../admin/document/reorderings.ts';
 import type { CommandResult } from '../../terminal/result.ts';
-import { findChanges, formatChanges } from './changes.ts';
+import { formatChanges } from './changes.ts';
 import { missing } from './wording.ts';
 
 export async function newestOf(document: Config<unknown>): Promise<number> {

@@ -87,8 +87,7 @@ function describe(report: ResendReport, queueUrl: string, options: ResendOptions
 
 /** One line for each problem, because an outage leaves thousands of equal notes. */
 function describeLosses(lost: ResendReport['lost']): string[] {
-  return [...new Set(lost.map(({ problem }) => problem))].map((problem) => {
-    const notes = lost.filter((note) => note.problem === problem);
+  return [...Map.groupBy(lost, ({ problem }) => problem)].map(([problem, notes]) => {
     const times = notes.flatMap(({ at }) => at ?? []).sort();
     const period = [...new Set([...times.slice(0, 1), ...times.slice(-1)])].join(' to ');
     const facts = [count(notes.length, 'note'), period].filter(Boolean).join(', ');

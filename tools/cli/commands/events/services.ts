@@ -3,6 +3,7 @@ import { errorsOfEntries } from '../../../../functions/fanout/entries.ts';
 import { CLIENT_SETTINGS } from '../../../../functions/settings.ts';
 import { HoldfastError } from '../../../../lib/core/util/errors.ts';
 import { stringifyThrown } from '../../../../lib/core/util/reason.ts';
+import { misuse } from '../../../admin/misuse.ts';
 import type { ProxyConnections } from '../../aws/proxy.ts';
 import { HIDDEN_SECONDS, type Message, type Services } from './resend.ts';
 
@@ -114,7 +115,7 @@ async function checkBus(
       return warn(`could not check that the bus ${Name} exists: ${stringifyThrown(cause)}`);
     }
     const message = `the event bus ${Name} does not exist. To send to another one, add --bus <name>`;
-    throw new HoldfastError('invalid-argument', message, { cause });
+    throw misuse(message, { cause });
   }
 }
 
@@ -122,7 +123,7 @@ function queueError(cause: unknown): HoldfastError {
   const text = stringifyThrown(cause);
   if (/QueueDoesNotExist|NonExistentQueue|InvalidAddress/.test(text)) {
     const message = 'there is no queue with this URL. To find it, run: aws sqs list-queues';
-    return new HoldfastError('invalid-argument', message, { cause });
+    return misuse(message, { cause });
   }
   const code = /AccessDenied|Credentials|Token/.test(text) ? 'access-denied' : 'store-unavailable';
   const message = `the queue of failures: ${text}. It is safe to repeat the command`;

@@ -1,7 +1,8 @@
 import type { Holdfast } from '../../../../lib/api/holdfast.ts';
-import { inspectClaims, releaseClaim } from '../../../admin/claims.ts';
+import { claims } from '../../../../lib/api/recipes.ts';
+import { inspectClaims } from '../../../admin/claims.ts';
 import { CLAIM_RISK, describeClaimRelease } from '../../../admin/format/holds.ts';
-import { columns, duration, isoTime, printable } from '../../../admin/format/text.ts';
+import { columns, duration, isoTime, listSome, printable } from '../../../admin/format/text.ts';
 import type { HeldResource, HolderView } from '../../../admin/scan/overview.ts';
 import type { Context } from '../../context.ts';
 import { type CommandResult, EXIT, UNCHANGED } from '../../terminal/result.ts';
@@ -50,9 +51,8 @@ export async function endClaims(
   if (chosen.length === 0) {
     return { data: [], text: describeNoClaim(holdfast, name, owner), exitCode: EXIT.no };
   }
-  const named = chosen.slice(0, NAMED_MAX).map(({ id }) => printable(id));
-  const more = chosen.length > NAMED_MAX ? ` and ${chosen.length - NAMED_MAX} more` : '';
-  const question = `Take claims ${printable(name)} from ${named.join(', ')}${more}? ${CLAIM_RISK}`;
+  const owners = chosen.map(({ id }) => printable(id));
+  const question = `Take claims ${printable(name)} from ${listSome(owners, NAMED_MAX, ' and')}? ${CLAIM_RISK}`;
   if (!yes && !(await terminal.confirm(question))) return { ...UNCHANGED, data: [] };
   const released: string[] = [];
   const lines: string[] = [];
@@ -62,7 +62,7 @@ export async function endClaims(
       lines.push(`${printable(id)} has extended its claim since the question, and keeps it.`);
       continue;
     }
-    const wasReleased = await releaseClaim(holdfast, name, { owner: id, token });
+    const wasReleased = await claims(holdfast, name).release({ owner: id, token });
     if (wasReleased) released.push(id);
     lines.push(describeClaimRelease(id, { wasReleased }));
   }

@@ -1,10 +1,10 @@
 import type { Holdfast } from '../../../../lib/api/holdfast.ts';
 import type { EvictionRecord } from '../../../../lib/core/hold/row/eviction-rows.ts';
-import { HoldfastError } from '../../../../lib/core/util/errors.ts';
 import { endings } from '../../../../lib/locks/endings.ts';
 import { describeCause } from '../../../admin/format/holds.ts';
 import { formatCommand } from '../../../admin/format/shell-command.ts';
 import { columns, isoTime, kindOf } from '../../../admin/format/text.ts';
+import { misuse } from '../../../admin/misuse.ts';
 import { parseResource } from '../../parsing/kinds.ts';
 import type { CommandResult } from '../../terminal/result.ts';
 
@@ -18,7 +18,7 @@ export async function history(
   if (/^claims?$/i.test(word)) {
     const command = formatCommand('show claims', [name]);
     const message = `claims leave no record when they end. \`${command}\` lists the current ones`;
-    throw new HoldfastError('invalid-argument', message);
+    throw misuse(message);
   }
   const { kind, part } = parseResource(word, name);
   return listEndings(await endings(holdfast, name, { kind, part, limit }));

@@ -1,9 +1,9 @@
 import { type Runtime, runtimeOf } from '../../../../lib/core/runtime/runtime.ts';
-import { HoldfastError } from '../../../../lib/core/util/errors.ts';
 import { isRefusal } from '../../../../lib/extras/outbox/relay.ts';
 import { isServed } from '../../../../lib/extras/outbox/routes.ts';
 import type { WaitingMessage } from '../../../../lib/extras/outbox/rows.ts';
 import { DROP_EFFECT } from '../../../admin/format/outboxes.ts';
+import { misuse } from '../../../admin/misuse.ts';
 import { dropMessages, findMessage, listMessages, readRoutes } from '../../../admin/outboxes.ts';
 import type { Context } from '../../context.ts';
 import { type CommandResult, EXIT, UNCHANGED } from '../../terminal/result.ts';
@@ -25,7 +25,7 @@ export async function drop(
 ): Promise<CommandResult> {
   const { id, refused, all, yes } = options;
   if ([id !== undefined, refused, all].filter(Boolean).length !== 1) {
-    throw new HoldfastError('invalid-argument', "give a message's id, or --refused, or --all");
+    throw misuse("give a message's id, or --refused, or --all");
   }
   const runtime = runtimeOf(holdfast);
   const refusal = (text: string) => ({ data: null, text, exitCode: EXIT.no });

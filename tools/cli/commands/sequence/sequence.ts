@@ -1,8 +1,8 @@
 import type { Holdfast } from '../../../../lib/api/holdfast.ts';
-import { HoldfastError } from '../../../../lib/core/util/errors.ts';
 import { sequence } from '../../../../lib/naming/index.ts';
 import { transactions } from '../../../../lib/transaction/index.ts';
 import { escaped } from '../../../admin/format/text.ts';
+import { misuse } from '../../../admin/misuse.ts';
 import type { Context } from '../../context.ts';
 import type { CommandResult } from '../../terminal/result.ts';
 import { scan } from '../../terminal/scan.ts';
@@ -28,10 +28,10 @@ export async function advance(
 ): Promise<CommandResult> {
   const { holdfast } = context;
   if (all === (only !== undefined)) {
-    throw new HoldfastError('invalid-argument', 'give either the name of a sequence or --all');
+    throw misuse('give either the name of a sequence or --all');
   }
   if ((to === undefined) === (by === undefined)) {
-    throw new HoldfastError('invalid-argument', 'give either --to or --by');
+    throw misuse('give either --to or --by');
   }
   const chosen =
     only === undefined ? (await scan(context, { only: 'sequences' })).sequences : [{ name: only }];

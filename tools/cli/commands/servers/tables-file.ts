@@ -7,6 +7,7 @@ import {
 } from '../../../../lib/local/stack/tables.ts';
 import type { Advice } from '../../../admin/document/advice.ts';
 import { printable } from '../../../admin/format/text.ts';
+import { misuse } from '../../../admin/misuse.ts';
 import { readInput } from '../../terminal/read-input.ts';
 import type { Terminal } from '../../terminal/terminal.ts';
 
@@ -37,7 +38,7 @@ export async function readTables(
     const tables = new Map<string, LocalTableDefinition>();
     const { value: content } = await readInput(terminal, file, { advice: ADVICE });
     for (const [name, definition] of listEntries(content, file)) {
-      if (tables.has(name)) throw invalid(`${file} defines the table ${printable(name)} twice`);
+      if (tables.has(name)) throw misuse(`${file} defines the table ${printable(name)} twice`);
       tables.set(name, parseDefinition(name, definition));
     }
     return Object.fromEntries(tables);
@@ -51,18 +52,18 @@ function listEntries(content: unknown, file: string): readonly Entry[] {
   if (Array.isArray(content) && content.length > 0) {
     return content.map((item, index) => {
       const entry = findNamedTable(item);
-      if (entry === undefined) throw invalid(`item ${index + 1} of ${file} has no TableName`);
+      if (entry === undefined) throw misuse(`item ${index + 1} of ${file} has no TableName`);
       return entry;
     });
   }
-  if (!isRecord(content)) throw invalid(`${file} defines no tables`);
+  if (!isRecord(content)) throw misuse(`${file} defines no tables`);
   const single = findNamedTable(content);
   if (single !== undefined) return [single];
   if (Array.isArray(content.KeySchema) && content.KeySchema.some(isRecord)) {
-    throw invalid(`${file} has no TableName`);
+    throw misuse(`${file} has no TableName`);
   }
   if (isRecord(content.Resources) && !isDefinition(content.Resources)) {
-    throw invalid(`${file} looks like a CloudFormation template, which is not supported`);
+    throw misuse(`${file} looks like a CloudFormation template, which is not supported`);
   }
   return Object.entries(content);
 }
@@ -94,7 +95,7 @@ function parseDefinition(name: string, definition: unknown): LocalTableDefinitio
   const listOf = (field: string): unknown[] => {
     const list = definition[field];
     if (Array.isArray(list)) return list;
-    throw invalid(`tables.${printable(name)} needs a list in ${field}`);
+    throw misuse(`tables.${printable(name)} needs a list in ${field}`);
   };
   const indexesOf = (field: string) =>
     definition[field] ? omitEmpty(listOf(field).map(parseIndex)) : undefined;
@@ -116,8 +117,4 @@ function parseIndex(index: unknown): unknown {
 /** Some SDKs describe a missing list as an empty list, which `CreateTable` refuses. */
 function omitEmpty(list: unknown): unknown {
   return Array.isArray(list) && list.length === 0 ? undefined : list;
-}
-
-function invalid(message: string): HoldfastError {
-  return new HoldfastError('invalid-argument', message);
 }

@@ -1,7 +1,7 @@
 import { isWithin, type Path, withValue } from '../../../../../lib/config/paths.ts';
-import { HoldfastError } from '../../../../../lib/core/util/errors.ts';
 import { formatPath } from '../../../../admin/document/paths.ts';
 import { refusal } from '../../../../admin/document/refusal.ts';
+import { misuse } from '../../../../admin/misuse.ts';
 import type { CopiedDefault } from '../../../../admin/schemas/judge-change.ts';
 import type { Terminal } from '../../../terminal/terminal.ts';
 import type { Edit } from './parse-edits.ts';
@@ -41,6 +41,6 @@ function refuseOverlap(edits: readonly ResolvedEdit[]): void {
   for (const outer of edits) {
     const inner = edits.find((edit) => edit !== outer && isWithin(edit.path, outer.path));
     if (inner === undefined) continue;
-    throw new HoldfastError('invalid-argument', `${formatPath(inner.path)} is changed twice`);
+    throw misuse(`${formatPath(inner.path)} is changed twice`);
   }
 }

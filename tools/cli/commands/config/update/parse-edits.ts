@@ -1,6 +1,6 @@
-import { HoldfastError } from '../../../../../lib/core/util/errors.ts';
 import { excerpt } from '../../../../admin/document/checks.ts';
 import type { ParsedDocument } from '../../../../admin/document/read.ts';
+import { misuse } from '../../../../admin/misuse.ts';
 import type { Terminal } from '../../../terminal/terminal.ts';
 import { parseJsonValue } from './parse-value.ts';
 
@@ -34,7 +34,7 @@ export function parseEdits(
     ...unset.map((key): Edit => ({ kind: 'unset', parts: splitKey(key) })),
   ];
   if (edits.length > 0) return edits;
-  throw new HoldfastError('invalid-argument', 'name the document, and then a key=value to change');
+  throw misuse('name the document, and then a key=value to change');
 }
 
 function splitAssignment(word: string): {
@@ -44,12 +44,12 @@ function splitAssignment(word: string): {
   const [, key, text = ''] = ASSIGNMENT.exec(word) ?? [];
   if (key !== undefined) return { parts: splitKey(key), text };
   const message = `expected key=value, got ${excerpt(word)}. Put a value with spaces in quotes`;
-  throw new HoldfastError('invalid-argument', message);
+  throw misuse(message);
 }
 
 function splitKey(key: string): readonly string[] {
   const parts = key.match(PART);
   if (parts?.join('.') === key) return parts.map((part) => part.replace(/\\(.)/gs, '$1'));
   // `--unset tenants.$ID` without the variable must not remove all tenants.
-  throw new HoldfastError('invalid-argument', `the key ${excerpt(key)} has an empty part`);
+  throw misuse(`the key ${excerpt(key)} has an empty part`);
 }

@@ -1,10 +1,10 @@
 import type { Path } from '../../../../../lib/config/paths.ts';
-import { HoldfastError } from '../../../../../lib/core/util/errors.ts';
 import { PUBLISHING_ADVICE } from '../../../../admin/document/advice.ts';
 import { DocumentChecks } from '../../../../admin/document/checks.ts';
 import { parseJson } from '../../../../admin/document/json.ts';
 import { formatPath } from '../../../../admin/document/paths.ts';
 import type { ParsedDocument } from '../../../../admin/document/read.ts';
+import { misuse } from '../../../../admin/misuse.ts';
 import type { Terminal } from '../../../terminal/terminal.ts';
 
 const NUMBER = /^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?$/i;
@@ -17,7 +17,7 @@ export function parseJsonValue(terminal: Terminal, path: Path, text: string): Pa
   const source = `the value of ${formatPath(path)}`;
   const checks = new DocumentChecks(source, text, PUBLISHING_ADVICE);
   const value = parseJson(text, checks);
-  if (value === undefined) throw new HoldfastError('invalid-argument', `${source} is empty`);
+  if (value === undefined) throw misuse(`${source} is empty`);
   for (const warning of checks.warnings) terminal.warn(warning);
   return { value, warnings: checks.warnings, doubts: checks.doubts };
 }
