@@ -1,5 +1,5 @@
 /** Version of the package. A test compares it with the manifest. */
-export const VERSION = '1.0.0-rc.25';
+export const VERSION = '1.0.0-rc.26';
 
 /**
  * Returns a value that all copies of this version in a process share. Frameworks such as Next.js
