@@ -108,8 +108,13 @@ export class ResourceRecord {
     const isLast = this.tenures.findLast((each) => each.stay === stay) === tenure;
     const isSent = parts ? isLast && probe.removals.has(stay.attribute) : probe.nowMs > toMs;
     // A pass within the process sends nothing, and a late take can put a deleted entry back.
+    // Nor can the holder tell its row from one that was created anew, and has given out its token again.
+    const isTokenReused = this.history.stays.some(
+      (each) => each.fromMs > stay.toMs && each.token === stay.token && each.id !== stay.id,
+    );
     const isKnowable =
       isSent &&
+      !isTokenReused &&
       this.history.stays.findLast(({ attribute }) => attribute === stay.attribute) === stay;
     const isOusted = stay.oustedAtMs < toMs && isKnowable;
     return isOusted ? 'ousted' : isDisturbed ? 'disturbed' : 'held';
