@@ -170,6 +170,13 @@ export const SHARING_MUTANTS = [
     replace: '[] as Awaited<ReturnType<typeof findOtherLimits>>',
   },
   {
+    name: 'quota-share-rotated-away-while-waiting',
+    realBug: 'while several limits are in use, a call loses one row before it gets the next',
+    file: 'lib/extras/sharing/quota-seat.ts',
+    find: 'this.#allowance > 0;',
+    replace: 'true;',
+  },
+  {
     name: 'quota-turn-prolonged-by-each-call',
     realBug: 'while several limits are in use, one process keeps its turn for minutes',
     file: 'lib/extras/sharing/quota-seat.ts',
