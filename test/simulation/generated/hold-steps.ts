@@ -134,6 +134,8 @@ async function using(step: Using, scope: Scope): Promise<void> {
   const what = `${name} of ${instance.host.label}`;
   if (name === 'lead' && result === undefined) {
     if (limit?.by === 'signal' || world.verdict.nowMs >= span.stoppableAtMs) return;
+    // `tx.release` resigns. If the callback then ends with its signal's reason, there is no result.
+    if (world.commits.some(({ releases }) => held && releases === held.hold)) return;
     world.verdict.fail('interruption', `${what} gave up, for no reason`);
   } else if (held === undefined || result !== held || (name === 'using' && terms > 1)) {
     world.verdict.fail('truth', `${what} did not return the result of its one callback`);
