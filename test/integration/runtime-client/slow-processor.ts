@@ -18,7 +18,7 @@ import { Environment } from './environment.ts';
 import type { SeenRequest } from './handlers/first-lock.ts';
 import { createCertificate, startTlsTable } from './tls-table.ts';
 
-/** Lambda's default, which is barely enough on a fast machine, and the size that we advise. */
+/** Lambda's default, and the size that we advise. */
 const MEMORIES_MB = [128, 256];
 
 const firstLock = (memoryMb: number): Section => ({
