@@ -16,9 +16,9 @@
  */
 import { isKeyPart } from '../../core/runtime/idempotency-key.ts';
 import { NAME_BYTES_MAX } from '../../core/table/schema.ts';
-import { describeValue, HoldfastError } from '../../core/util/errors.ts';
+import { describeValue } from '../../core/util/errors.ts';
 import { lacksId } from '../../core/util/key-shapes.ts';
-import { ID_ATTRIBUTE } from '../../core/util/sqs.ts';
+import { ID_ATTRIBUTE, refuseMessage } from '../../core/util/sqs.ts';
 
 /** As in `acme/`, which is the result of `['acme', undefined].join('/')`. */
 const ONLY_FIRST_PART = /^[^/:#|]*[/:#|]$/;
@@ -60,10 +60,6 @@ export function buildKey(name: string, id: unknown, body: string): string {
     );
   }
   return key;
-}
-
-export function refuseMessage(why: string): HoldfastError {
-  return new HoldfastError('message-invalid', `the message is refused, because ${why}`);
 }
 
 /** True if the table at the top of this file refuses a string id. */

@@ -160,7 +160,7 @@ export const OUTBOX_MUTANTS = [
   {
     name: 'outbox-conflict-taken-for-a-successor',
     realBug: 'a conflict or throttling loses a failed message',
-    file: 'lib/outbox/failures.ts',
+    file: 'lib/outbox/write-with-retries.ts',
     find: "reasons.find((reason) => reason.kind === 'failed') ?? result",
     replace: 'result',
   },
