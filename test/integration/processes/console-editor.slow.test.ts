@@ -51,6 +51,17 @@ describe("the console's editor", { timeout: TIME_LIMIT_MS }, () => {
     expect(await isInView(dialog.getByRole('alert'))).toBe(true);
   });
 
+  it('shows the first of thousands of differences, and all on request', async () => {
+    const { page, editor } = await openEditor({ k0: -1 });
+    const settings = Array.from({ length: 2_000 }, (_, index) => [`k${index}`, index]);
+    await editor.fill(JSON.stringify(Object.fromEntries(settings)));
+    const { dialog } = await openDialog(page, 'Publish');
+    const rows = dialog.locator('tbody tr');
+    expect(await rows.count()).toBe(50);
+    await dialog.getByRole('button', { name: /^Show all 2.000$/ }).click();
+    await expect.poll(() => rows.count(), { timeout: 30_000 }).toBe(2_000);
+  });
+
   it('keeps what is typed during a slow publication, as an edit of the new version', async () => {
     const { limits, page, editor } = await openEditor({ a: 1 });
     const typed = Promise.withResolvers<void>();

@@ -125,6 +125,20 @@ describe("the console's words", { timeout: TIME_LIMIT_MS }, () => {
     expect(await page.getByRole('button', { name: /^(Retry|Drop)/ }).count()).toBe(0);
   });
 
+  it('have a command for an export that runs as it is copied, below its warning', async () => {
+    const { operator, colleague, paste } = await startSceneWithCommands();
+    await exportHold(await colleague.lock('order').acquire(), { leaseMs: HOUR_MS });
+    await using reader = await startConsole(operator);
+    const page = await openConsole(browser, reader.url);
+    await page.evaluate("location.hash = '#/held/lock/order'");
+    await page.getByText('Release', { exact: true }).click();
+    const part = page.locator('details[open]');
+    expect(await part.locator('.warning').textContent()).toContain('its work has stopped');
+    await paste(part);
+    const attempt = await colleague.lock('order').tryAcquire();
+    expect(attempt.acquired && (await attempt.hold.release())).toBeTruthy();
+  });
+
   it('have a command for an emptied document that runs as it is copied', async () => {
     const { colleague, open, paste } = await startSceneWithCommands();
     await config(colleague, 'limits').publish({ uploads: 1 });

@@ -7,6 +7,8 @@ import { Name } from './parts.tsx';
 
 /** Characters of a value that are shown at first. */
 const CHARACTERS_MAX = 500;
+/** Differences that are shown at first. Thousands take seconds to draw, and bury a dialog's fields. */
+const ROWS_MAX = 50;
 
 /** Differences between two documents, field by field. */
 export function Differences({
@@ -16,8 +18,24 @@ export function Differences({
   readonly before: unknown;
   readonly after: unknown;
 }) {
+  const [isWhole, setWhole] = useState(false);
   const differences = findChanges(before, after);
   if (differences.length === 0) return <p class="soft">No changes.</p>;
+  if (isWhole || differences.length <= ROWS_MAX) return <Rows differences={differences} />;
+  return (
+    <>
+      <Rows differences={differences.slice(0, ROWS_MAX)} />
+      <p class="warning">
+        These are only the first {ROWS_MAX} differences.{' '}
+        <button type="button" onClick={() => setWhole(true)}>
+          Show all {differences.length.toLocaleString()}
+        </button>
+      </p>
+    </>
+  );
+}
+
+function Rows({ differences }: { readonly differences: ReturnType<typeof findChanges> }) {
   return (
     <table class="differences">
       <caption class="hidden">Differences</caption>

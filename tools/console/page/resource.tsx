@@ -158,6 +158,12 @@ function Sentence({
   );
 }
 
+/** Without `--immediate`, the command line refuses to end a hold that nothing renews. */
+const IMMEDIATE_END = {
+  options: ['--immediate'],
+  warning: `${BEYOND_NOTICE} First make sure that its work has stopped.`,
+};
+
 interface HolderProps {
   readonly resource: { readonly kind: string; readonly name: string; readonly part?: string };
   readonly holder: HolderView;
@@ -207,7 +213,12 @@ function Holder({ resource, holder, hasDied, refresh }: HolderProps) {
       {holder.isEnding && !hasDied && <RemainingLease endsAt={endsAt} />}
       <Facts facts={facts} isWrapping={false} />
       {!canWrite && (
-        <ByCommand label="Release" command="end" operands={[kindOf(resource), resource.name, id]} />
+        <ByCommand
+          label="Release"
+          command="end"
+          operands={[kindOf(resource), resource.name, id]}
+          {...(holder.needsImmediate && !hasDied && IMMEDIATE_END)}
+        />
       )}
     </li>
   );
