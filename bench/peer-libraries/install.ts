@@ -19,6 +19,6 @@ export async function installPackages(): Promise<void> {
   if (isInstalled) return;
   mkdirSync(PACKAGES, { recursive: true });
   for (const file of files) cpSync(`bench/peer-libraries/${file}`, join(PACKAGES, file));
-  const options = ['--ignore-scripts', '--prefer-offline', '--no-audit', '--no-fund'];
+  const options = ['--ignore-scripts', '--no-audit', '--no-fund'];
   await runOrThrow('npm', ['ci', ...options], { cwd: PACKAGES });
 }
