@@ -6,8 +6,8 @@ import type { MutantName } from '../../mutation/mutants.ts';
 import { unexcused } from './exceptions.ts';
 import { describeViolation, type Selection, sweep } from './sweep.ts';
 
-/** Of the faults, and of the pasts beside each. This takes about 20 seconds. */
-const SHARE = 0.2;
+/** Of the faults, and of the pasts beside each. `.ci/checks/sweep` runs all. */
+const SHARE = 0.1;
 
 async function violationsOf(selection: Selection, bug?: MutantName): Promise<string[]> {
   const { runs, violations } = await sweep(await loadLibrary(bug), selection);

@@ -77,6 +77,7 @@ export const RELEASE_ONLY: readonly string[] = [
   'test/recipes/crashes/idempotency.slow.test.ts',
   'test/recipes/crashes/inherited.slow.test.ts',
   'test/recipes/crashes/locks.slow.test.ts',
+  'test/recipes/crashes/pay-for-an-order.slow.test.ts',
   'test/recipes/crashes/reassign-jobs.slow.test.ts',
   'test/recipes/crashes/shop.slow.test.ts',
   'test/recipes/crashes/sqs.slow.test.ts',
