@@ -44,8 +44,14 @@ export class LoopbackAccount implements AsyncDisposable {
     };
     if (serveFunctionUrl(request, response, invoke)) return;
     // A fault of the runner ends the check at once. The program would wait for minutes.
-    void this.#serve(request).then(({ status = 200, headers, body }) =>
-      response.writeHead(status, headers).end(JSON.stringify(body)),
+    void this.#serve(request).then(
+      ({ status = 200, headers, body }) =>
+        response.writeHead(status, headers).end(JSON.stringify(body)),
+      (error) => {
+        // After Ctrl+C, the program can delete the stack while its first invocation still opens it.
+        if (!this.#isClosed) throw error;
+        response.destroy();
+      },
     );
   });
   #stack: Promise<DeployedStack> | undefined;
@@ -88,8 +94,10 @@ export class LoopbackAccount implements AsyncDisposable {
   async stopFunctions(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    // The request that opens the stack reports a failure to do so.
+    const stack = await this.#stack?.catch(() => undefined);
     await this.#delivering;
-    await (await this.#stack)?.[Symbol.asyncDispose]();
+    await stack?.[Symbol.asyncDispose]();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
