@@ -321,8 +321,8 @@ describe('ten customers, while both functions are killed at random', () => {
     [
       'without the refund of a charge that comes after the cancellation',
       {
-        find: 'if (charge) steps.send',
-        replace: "if (charge && order?.state === 'paying') steps.send",
+        find: 'else if (charge)',
+        replace: 'else if (false)',
       },
       /canceled, with 1 charges, 0 refunds/,
     ],

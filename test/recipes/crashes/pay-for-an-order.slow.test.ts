@@ -45,8 +45,8 @@ describeProgram(stack, 'an order that is paid, and canceled at the same time', {
   controls: [
     {
       title: 'if it keeps a charge that the cancellation has overtaken',
-      find: 'if (charge) steps.send',
-      replace: "if (charge && order?.state === 'paying') steps.send",
+      find: 'else if (charge)',
+      replace: 'else if (false)',
       fault: 'overlap coordination+orders TransactWriteItems #1 messages[0]',
       violation: '7 is canceled, with 1 charges, 0 refunds',
     },
