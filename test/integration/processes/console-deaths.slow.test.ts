@@ -191,5 +191,7 @@ describe('the console after a death', { timeout: TIME_LIMIT_MS }, () => {
     const notice = await page.getByText('Run requested.').innerText();
     expect(notice).toContain(advice);
     expect(notice).not.toContain('30 seconds');
+    await page.getByRole('link', { name: 'Schedules' }).first().click();
+    await page.getByText('a requested run is waiting').waitFor();
   });
 });

@@ -111,6 +111,18 @@ describe('editing in the console', { timeout: TIME_LIMIT_MS }, () => {
     await expect.poll(() => cells.allTextContents()).toEqual(['uploads', '25', '6']);
   });
 
+  it('compares the first version with nothing, also after another choice', async () => {
+    for (const uploads of [1, 2]) await config(operator, 'two-versions').publish({ uploads });
+    const page = await openConsole(browser, url);
+    await follow(page, 'Documents', 'two-versions');
+    const first = page.locator('.version').last();
+    await first.locator('summary').click();
+    const choice = first.getByLabel('Compare with');
+    expect(await choice.inputValue()).toBe('0');
+    await choice.selectOption('2');
+    expect(await choice.selectOption({ label: 'no version' })).toEqual(['0']);
+  });
+
   it('says so if the version before the oldest is no longer stored', async () => {
     const oldest = await expandOldest('short-history', { versions: 10 });
     await oldest.getByText('is no longer stored').waitFor();

@@ -77,6 +77,20 @@ test('a job without a process is overdue, and an unknown one is not healthy', as
   expect((await control(contextOf(holdfast), 'old', 'pause')).text).toMatch(/without effect/);
 });
 
+test('the check of an overdue job names a requested run, whose next due time is still to come', async () => {
+  const fleet = new Fleet('0 3 * * *');
+  const { stage } = fleet;
+  const { process } = fleet.start('web');
+  await pass(fleet, 10_000);
+  await stage.run(process.holdfast.close());
+  const context = contextOf(stage.process('ada').holdfast);
+  await stage.run(control(context, 'it', 'run'));
+  await pass(fleet, 90_000);
+  expect((await stage.run(check(context, ['it']))).text).toMatch(
+    /^it: overdue. Next scheduled run: \S+T03:00:00.000Z. The run requested at \S+T17:4\S+ has yet to start./,
+  );
+});
+
 test('a function that is no longer invoked passes the check, which says why', async () => {
   const stage = new Stage();
   const handler = onSchedule(stage.process('function', { mode: 'lambda' }).holdfast, () => {});
