@@ -1,5 +1,5 @@
 /** Version of the package. A test compares it with the manifest. */
-export const VERSION = '1.0.0-rc.27';
+export const VERSION = '1.0.0-rc.28';
 
 /**
  * Returns a value that is shared by all copies of this version of the package in one process.
