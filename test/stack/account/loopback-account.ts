@@ -170,7 +170,10 @@ export class LoopbackAccount implements AsyncDisposable {
       gateway.raisedAlarms.set(Properties.AlarmName, 'CompositeAlarm');
     }
     this.#onOpen(stack);
-    this.#delivering = this.#deliver(stack);
+    this.#delivering = this.#deliver(stack).catch((error: unknown) => {
+      // The program doesn't wait for `stopFunctions`, so it can delete a queue during the last round.
+      if (!this.#isClosed) throw error;
+    });
     return stack;
   }
 
