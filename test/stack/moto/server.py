@@ -11,6 +11,7 @@ import io
 import json
 import logging
 import sys
+import threading
 import zipfile
 
 import jsonpath_ng.ext
@@ -180,14 +181,22 @@ def correct_deleted_stacks() -> None:
 aws = DomainDispatcherApplication(create_backend_app)
 
 
+# moto creates a stack's missing resources whenever it looks at them. So a request that overlaps
+# the stack's creation or deletion would create resources that nothing deletes.
+stacks_lock = threading.Lock()
+
+
 @Request.application
 def application(request: Request) -> object:
     if request.path == "/check/stack":
-        return Response(json.dumps(describe_stack(**request.args), default=str))
+        with stacks_lock:
+            return Response(json.dumps(describe_stack(**request.args), default=str))
     if request.path == "/check/events":
         return Response(json.dumps([matched.pop(0) for _ in range(len(matched))]))
     if "/cloudformation/" in request.headers.get("authorization", ""):
-        correct_deleted_stacks()
+        with stacks_lock:
+            correct_deleted_stacks()
+            return Response.from_app(aws, request.environ, buffered=True)
     return aws
 
 
