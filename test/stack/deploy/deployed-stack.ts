@@ -53,11 +53,14 @@ export class DeployedStack implements AsyncDisposable {
     writeFileSync(join(folder, 'package.json'), '{ "type": "commonjs" }');
     const resources: Resource[] = [];
     for (const name of names) resources.push(...(await describeStack(gateway.moto, name, folder)));
-    const stack = new DeployedStack(resources, gateway, folder);
+    // If a later mapping fails, as when the stack is being deleted, the earlier ones must stop polling.
+    await using cleanup = new AsyncDisposableStack();
+    const stack = cleanup.use(new DeployedStack(resources, gateway, folder));
     for (const mapping of stack.all('Lambda::EventSourceMapping')) {
       if (mapping.Properties.EventSourceArn.includes(':sqs:')) stack.#mapQueue(mapping);
       else await stack.#mapStream(mapping);
     }
+    cleanup.move();
     return stack;
   }
 
