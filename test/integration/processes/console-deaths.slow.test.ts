@@ -74,7 +74,12 @@ describe('the console after a death', { timeout: TIME_LIMIT_MS }, () => {
     expect(await page.getByRole('main').textContent()).not.toMatch(/free|Value/);
     const lost = await rowsOf('victim').first().getByRole('link').textContent();
 
+    // A scan between a takeover and its record can't tell why the holder is gone.
+    await page.route('**/look?*', (route) => route.abort());
     breakLine(() => 'cut');
+    const countRecords = async () => (await inspect(colleague)).endings.length;
+    await expect.poll(countRecords, { ...AFTER_A_LEASE, interval: 500 }).toBe(3);
+    await page.unrouteAll();
     await expect.poll(readShares, AFTER_A_LEASE).toEqual([4, 0]);
     await page.getByText(`victim lost partitions tenants ${lost}: its lease expired`).waitFor();
     await page.getByText('victim lost its place in partitions tenants: its lease').waitFor();
